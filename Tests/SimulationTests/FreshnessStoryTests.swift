@@ -20,10 +20,19 @@ struct FreshnessStoryTests {
         return settings
     }
 
-    @Test(arguments: 81...82 as ClosedRange<UInt64>)
-    func `under faults every edge reads what was written through the others`(
-        seed: UInt64
-    ) throws {
+    /// Every run is judged, and two of them must take every path of the cache. A refused fill needs a race that not
+    /// every seed has, and any new message between nodes changes which seeds have it.
+    @Test func `under faults every edge reads what was written through the others`() throws {
+        var completeRuns = 0
+        for seed in 81...100 as ClosedRange<UInt64> where completeRuns < 2 {
+            if try Self.judgeRun(seed: seed) { completeRuns += 1 }
+        }
+        #expect(completeRuns == 2)
+    }
+
+    /// - Returns: whether an edge has refused a fill.
+    private static func judgeRun(seed: UInt64) throws -> Bool {
+        let fillsRefused = Mutex<UInt64>(0)
         try Stage(seed: seed, Self.settings()).tell(within: .seconds(900)) { stage in
             let work = try Work(stage, seed: seed)
             let loop = stage.simulator.loop
@@ -35,7 +44,9 @@ struct FreshnessStoryTests {
             try await Self.strike(stage, seed)
             for task in tasks { await task.finished() }
             for (key, operations) in work.history.operations {
-                #expect(LinearizabilityChecker.judge(operations) == .linearizable, "\(key)")
+                #expect(
+                    LinearizabilityChecker.judge(operations) == .linearizable,
+                    "\(key), seed \(seed)")
             }
             let nodes = stage.cluster.machines.compactMap { stage.cluster.node(on: $0) }
             let counters = nodes.map(\.access.counters.heads)
@@ -44,9 +55,10 @@ struct FreshnessStoryTests {
             }
             #expect(total(\.hits) > 0)
             #expect(total(\.absenceHits) > 0)
-            #expect(total(\.fillsRefused) > 0)
             #expect(total(\.streamResets) > 0)
+            fillsRefused.withLock { $0 = total(\.fillsRefused) }
         }
+        return fillsRefused.withLock { $0 > 0 }
     }
 
     /// A machine that is cut off, one that stands still, one that dies and comes back.
