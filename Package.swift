@@ -30,10 +30,16 @@ func program(_ name: String, _ dependencies: [String]) -> Target {
         swiftSettings: swiftSettings)
 }
 
-func tests(_ name: String, _ dependencies: [String] = [], resources: [Resource] = []) -> Target {
+/// Tests run against optimised modules. Optimising their own code takes longer than it saves, unless that code
+/// does most of the work (`isOptimised`).
+func tests(
+    _ name: String, _ dependencies: [String] = [], resources: [Resource] = [],
+    isOptimised: Bool = false
+) -> Target {
     .testTarget(
         name: name, dependencies: (base + dependencies).map { .byName(name: $0) },
-        resources: resources, swiftSettings: swiftSettings)
+        resources: resources,
+        swiftSettings: swiftSettings + (isOptimised ? [] : [.unsafeFlags(["-Onone"])]))
 }
 
 let libraries: [Target] = [
@@ -190,7 +196,9 @@ let testTargets: [Target] = [
     tests("WireTests"),
     tests("OrderedStorageTests", ["Support"]),
     tests("TelemetryTests"),
-    tests("ConsensusTests", ["Consensus", "Support"], resources: [.copy("Scripts")]),
+    tests(
+        "ConsensusTests", ["Consensus", "Support"], resources: [.copy("Scripts")], isOptimised: true
+    ),
     tests("PlacementTests", ["Placement"]),
     tests(
         "CatalogTests", ["Catalog", "CatalogNames", "Placement"], resources: [.copy("Recordings")]),
