@@ -100,7 +100,12 @@ package final class ClusterClient: Sendable {
 
     /// Sends a message to all other edges. Some may not hear it.
     package func tellOtherEdges(_ message: [UInt8], kind: UInt16) {
-        for edge in self.otherEdges { self.peers.send(edge, kind: kind, message) }
+        for edge in self.otherEdges { self.tellEdge(edge, message, kind: kind) }
+    }
+
+    /// Sends a message to one edge. It may get lost.
+    package func tellEdge(_ edge: NodeID, _ message: [UInt8], kind: UInt16) {
+        self.peers.send(edge, kind: kind, message)
     }
 
     /// Has `act` told of the nodes whenever others are there, or they stand otherwise. To be called

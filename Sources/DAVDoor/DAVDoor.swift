@@ -70,8 +70,10 @@ package struct DAVDoor: Sendable {
     package func begin(on loop: any EventLoop) { self.locks.begin(on: loop) }
 
     /// Takes a message of another edge.
-    package func receive(_ message: [UInt8], kind: UInt16) {
-        if kind == Self.lockNews { self.locks.receive(message) }
+    ///
+    /// - Parameter reply: sends a message of the same kind to that edge.
+    package func receive(_ message: [UInt8], kind: UInt16, reply: ([UInt8]) -> Void) {
+        if kind == Self.lockNews { self.locks.receive(message, reply: reply) }
         if kind == Self.loginNews { self.logins.flows.receive(message) }
         if kind == Self.linkNews { self.links.receive(message) }
     }

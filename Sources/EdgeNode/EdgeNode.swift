@@ -26,9 +26,8 @@ package final class EdgeNode: Sendable {
     private let limits: ClientLimits
     private let dav: DAVDoor
     private let drives: DriveAccess
-    private let loop: any EventLoop
+    private let cluster: ClusterClient
     private let others: OtherEdges
-    private let node: NodeID
 
     /// The addresses on which an edge listens, with the ports that the system chose.
     package struct Addresses: Equatable, Sendable {
@@ -51,7 +50,7 @@ package final class EdgeNode: Sendable {
             environment: environment, source: cluster, clock: cluster.clock)
         let drives = DriveAccess(access)
         self.drives = drives
-        self.loop = cluster.loop
+        self.cluster = cluster
         let people = PersonAuthenticator(
             environment: environment, cluster: cluster, passwords: drives.passwords)
         self.limits = ClientLimits(
@@ -60,7 +59,6 @@ package final class EdgeNode: Sendable {
         self.dav = DAVDoor(drives: drives, people: people, logger: logger) { kind, message in
             cluster.tellOtherEdges(message, kind: kind)
         }
-        self.node = cluster.node
         let others = OtherEdges(cluster)
         self.others = others
         let router = EdgeRouter(
@@ -106,21 +104,21 @@ package final class EdgeNode: Sendable {
             self.bound.withLock { $0.https = https }
             self.logger.info("edge listens", ["address": https, "security": "TLS"])
         }
-        self.dav.begin(on: self.loop)
+        self.dav.begin(on: self.cluster.loop)
         self.others.begin(
-            .init(node: self.node, plain: edge.port, secure: self.addresses.https?.port))
+            .init(node: self.cluster.node, plain: edge.port, secure: self.addresses.https?.port))
     }
 
     /// Takes a message of another edge.
-    package func receive(_ message: [UInt8], kind: UInt16) {
+    package func receive(_ message: [UInt8], kind: UInt16, from edge: NodeID) {
         if kind == ClientLimits.messageKind { self.limits.receive(message) }
         if kind == JobNews.kind {
-            let (drives, loop) = (self.drives, self.loop)
+            let (drives, loop) = (self.drives, self.cluster.loop)
             loop.spawn { await DriveJobs.takeUp(message, drives, on: loop) }
         }
         if kind == OtherEdges.messageKind { self.others.receive(message) }
         if kind == LinkPasswords.messageKind { self.drives.linkPasswords.receive(message) }
-        self.dav.receive(message, kind: kind)
+        self.dav.receive(message, kind: kind) { self.cluster.tellEdge(edge, $0, kind: kind) }
     }
 
     /// Accepts no more requests. Returns when the current ones are answered, or cuts them at

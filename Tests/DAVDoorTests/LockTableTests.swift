@@ -69,7 +69,14 @@ import Wire
 
     @Test func `edges understand each other's locks`() throws {
         let lock = try self.lock("a", on: [1, 2], isDeep: true, isShared: true)
-        for news in [LockNews.held(lock), .ended(token: "a"), .wanted] {
+        var table = LockTable()
+        table.learn(lock, at: Self.start)
+        let moved = table.place("a", at: [.root])
+        let all: [LockNews] = [
+            .held(try #require(moved)), .ended(token: "a", expires: lock.ends),
+            .digest(table.digest(at: Self.start)),
+        ]
+        for news in all {
             #expect(try LockNews(decoding: news.encoded) == news)
         }
     }
@@ -79,10 +86,19 @@ import Wire
         let lock = try self.lock("a", on: [1, 2])
         table.learn(lock, at: Self.start)
         #expect(table.all(at: Self.start) == [lock])
-        table.remove("a", at: Self.start)
+        table.remove("a", expires: lock.ends)
         table.learn(lock, at: Self.start)
         let isBack = table.insert(lock, at: Self.start)
         #expect(!isBack)
+        #expect(table.all(at: Self.start).isEmpty)
+    }
+
+    @Test func `a lock stays ended however many have ended before`() throws {
+        var table = LockTable()
+        for number in 0..<12_000 { table.remove("old \(number)", expires: Self.start) }
+        let lock = try self.lock("a", on: [1, 2])
+        table.remove("a", expires: lock.ends)
+        table.learn(lock, at: Self.start)
         #expect(table.all(at: Self.start).isEmpty)
     }
 

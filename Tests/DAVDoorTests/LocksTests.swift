@@ -6,8 +6,10 @@ import SimulatedRuntime
 import Synchronization
 import Testing
 
-/// Edges that hear everything at once.
+/// Edges that receive each other's messages at once, or never while the network is down.
 private final class Edges: Sendable {
+    let isNetworkDown = Mutex(false)
+    let replyCount = Mutex(0)
     private let all = Mutex<[Locks]>([])
     private let environment: any Environment
 
@@ -25,10 +27,26 @@ private final class Edges: Sendable {
         edge.begin(on: loop)
     }
 
+    /// Starts all edges, and waits until they compare their tables at the slowest rate.
+    func begin(on loop: any EventLoop) async throws {
+        for edge in self.all.withLock({ $0 }) { edge.begin(on: loop) }
+        try await loop.sleep(for: .seconds(60))
+    }
+
+    func withoutNetwork(_ act: () -> Void) {
+        self.isNetworkDown.withLock { $0 = true }
+        act()
+        self.isNetworkDown.withLock { $0 = false }
+    }
+
     private func make(_ place: Int) -> Locks {
         Locks(self.environment) { [unowned self] message in
+            guard !self.isNetworkDown.withLock({ $0 }) else { return }
             for (other, edge) in self.all.withLock({ $0 }).enumerated() where other != place {
-                edge.receive(message)
+                edge.receive(message) { reply in
+                    self.replyCount.withLock { $0 += 1 }
+                    self[place].receive(reply) { _ in Issue.record("a reply needs no reply") }
+                }
             }
         }
     }
@@ -48,7 +66,9 @@ private final class Edges: Sendable {
         simulator.spawn("work", on: loop) {
             do { try await work(edges, loop) } catch { Issue.record(error) }
         }
-        #expect(simulator.run(for: .seconds(60)).ending == .finished)
+        withExtendedLifetime(edges) {
+            #expect(simulator.run(for: .seconds(300)).ending == .finished)
+        }
         simulator.discard()
     }
 
@@ -78,6 +98,51 @@ private final class Edges: Sendable {
             edges.restart(0, on: loop)
             try await loop.sleep(for: .seconds(1))
             #expect(Self.known(to: edges[0]) == [lock.token])
+        }
+    }
+
+    @Test func `an edge that was cut off learns which locks have begun and ended`() {
+        self.run(edges: 3) { edges, loop in
+            try await edges.begin(on: loop)
+            let old = try Self.lock(of: "ada", at: edges[0])
+            let new = try Self.lock(of: "carl", at: edges[0])
+            #expect(edges[0].insert(old))
+            edges.withoutNetwork {
+                edges[0].remove(old.token)
+                #expect(edges[0].insert(new))
+            }
+            #expect(Self.known(to: edges[2]) == [old.token])
+            try await loop.sleep(for: .seconds(5))
+            for edge in 0..<3 { #expect(Self.known(to: edges[edge]) == [new.token]) }
+        }
+    }
+
+    @Test(arguments: [0, 1])
+    func `an edge that was cut off undoes neither a renewal nor a move`(active: Int) {
+        self.run(edges: 2) { edges, loop in
+            try await edges.begin(on: loop)
+            let lock = try Self.lock(of: "ada", at: edges[0])
+            #expect(edges[0].insert(lock))
+            edges.withoutNetwork {
+                _ = edges[active].renew(lock.token, of: lock.person, seconds: 900)
+                edges[active].place(lock, at: Self.lineage)
+            }
+            let latest = edges[active].with { $0.all(at: $1) }
+            #expect(latest.map(\.seconds) == [900] && latest.map(\.lineage) == [Self.lineage])
+            try await loop.sleep(for: .seconds(5))
+            for edge in 0..<2 { #expect(edges[edge].with { $0.all(at: $1) } == latest) }
+        }
+    }
+
+    @Test func `edges that agree send no locks`() {
+        self.run(edges: 3) { edges, loop in
+            let old = try Self.lock(of: "ada", at: edges[0])
+            #expect(edges[0].insert(old))
+            edges[1].remove(old.token)
+            #expect(edges[2].insert(try Self.lock(of: "carl", at: edges[2])))
+            try await edges.begin(on: loop)
+            let replyCount = edges.replyCount.withLock { $0 }
+            #expect(replyCount == 0)
         }
     }
 

@@ -2,21 +2,37 @@ import Catalog
 import Primitives
 import Wire
 
-/// What edges tell each other of their locks.
+/// What edges tell each other of their locks. Edges have clocks of their own, so times count from the moment of
+/// the message.
 package enum LockNews: WireMessage, Equatable {
-    /// A lock was made or renewed. Edges have clocks of their own, so `ends` counts from the moment of the message.
+    /// A lock was made, renewed or moved.
     case held(DAVLock)
-    case ended(token: String)
-    /// An edge has just started, and wants to know all locks.
-    case wanted
+    /// A lock was given up. An edge that missed this may believe in the lock until `expires`.
+    case ended(token: String, expires: Instant)
+    /// A summary of the sender's table. The receiver replies with the parts in which its own table differs.
+    case digest(LockDigest)
 
     private static let tokenBytes = 128
     /// Of what clients say of the person.
     package static let ownerBytes = 4_096
     private static let hrefBytes = 1 << 16
 
+    /// The same news with its time on another clock, which reads `new` when the present one reads `old`.
+    func movingClock(from old: Instant, to new: Instant) -> LockNews {
+        func moved(_ time: Instant) -> Instant {
+            new + (min(max(time, old), old + LockTable.longestLock) - old)
+        }
+        switch self {
+        case .held(var lock):
+            lock.ends = moved(lock.ends)
+            return .held(lock)
+        case .ended(let token, let expires): return .ended(token: token, expires: moved(expires))
+        case .digest: return self
+        }
+    }
+
     package func encode(into writer: inout ByteWriter) {
-        writer.write(UInt8(1))
+        writer.write(UInt8(2))
         switch self {
         case .held(let lock):
             writer.write(UInt8(1))
@@ -30,26 +46,27 @@ package enum LockNews: WireMessage, Equatable {
             writer.writeString(lock.href)
             writer.write(lock.seconds)
             writer.write(lock.ends.nanoseconds)
-        case .ended(let token):
+            writer.write(lock.revision)
+        case .ended(let token, let expires):
             writer.write(UInt8(2))
             writer.writeString(token)
-        case .wanted:
+            writer.write(expires.nanoseconds)
+        case .digest(let digest):
             writer.write(UInt8(3))
-            writer.writeString("")
+            digest.encode(into: &writer)
         }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         let version = try reader.read(UInt8.self)
-        guard version == 1 else { throw .unknownVersion(Int(version)) }
+        guard version == 2 else { throw .unknownVersion(Int(version)) }
         let at = reader.offset
-        let kind = try reader.read(UInt8.self)
-        let token = try reader.readString(field: "token", limit: Self.tokenBytes)
-        switch kind {
+        switch try reader.read(UInt8.self) {
         case 1:
             self = .held(
                 DAVLock(
-                    token: token, person: try PersonName(from: &reader),
+                    token: try reader.readString(field: "token", limit: Self.tokenBytes),
+                    person: try PersonName(from: &reader),
                     drive: try BucketName(from: &reader),
                     lineage: try reader.readArray(
                         field: "lineage", limit: CatalogLimits.itemDepth + 2
@@ -57,9 +74,13 @@ package enum LockNews: WireMessage, Equatable {
                     isDeep: try reader.readBool(), isShared: try reader.readBool(),
                     owner: try reader.readString(field: "owner", limit: Self.ownerBytes),
                     href: try reader.readString(field: "URL", limit: Self.hrefBytes),
-                    seconds: try reader.read(), ends: Instant(nanoseconds: try reader.read())))
-        case 2: self = .ended(token: token)
-        case 3: self = .wanted
+                    seconds: try reader.read(), ends: Instant(nanoseconds: try reader.read()),
+                    revision: try reader.read()))
+        case 2:
+            self = .ended(
+                token: try reader.readString(field: "token", limit: Self.tokenBytes),
+                expires: Instant(nanoseconds: try reader.read()))
+        case 3: self = .digest(try LockDigest(from: &reader))
         default: throw .invalid(field: "news of locks", offset: at)
         }
     }

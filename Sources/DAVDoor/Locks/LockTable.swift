@@ -19,10 +19,13 @@ package struct DAVLock: Equatable, Sendable {
     package let href: String
     package var seconds: UInt32
     package var ends: Instant
+    /// Counts renewals and moves.
+    package var revision: UInt32
 
     package init(
         token: String, person: PersonName, drive: BucketName, lineage: [ItemNumber],
-        isDeep: Bool, isShared: Bool, owner: String, href: String, seconds: UInt32, ends: Instant
+        isDeep: Bool, isShared: Bool, owner: String, href: String, seconds: UInt32, ends: Instant,
+        revision: UInt32 = 0
     ) {
         self.token = token
         self.person = person
@@ -34,6 +37,14 @@ package struct DAVLock: Equatable, Sendable {
         self.href = href
         self.seconds = seconds
         self.ends = ends
+        self.revision = revision
+    }
+
+    /// Of two states of one lock, all edges keep the one with the higher rank. The revision decides. If two edges
+    /// have made the same revision, a hash of the lineage decides. Never 0.
+    var rank: UInt64 {
+        let place = self.lineage.reduce(0) { StableHash.mix($0 ^ $1.rawValue) }
+        return UInt64(self.revision) << 32 | place >> 32 | 1
     }
 
     /// Whether it holds for the item at the end of `lineage`.
@@ -54,9 +65,10 @@ package struct LockTable: Sendable {
     static let limit = 10_000
 
     private var locks: [String: DAVLock] = [:]
-    /// When locks were given up, by their tokens. Nobody takes them up again (`Locks.takeUp`), and other edges may not have
-    /// heard of it.
+    /// The tokens of locks that were given up, each with the time by which the lock has expired at all edges.
+    /// Neither its holder (`Locks.takeUp`) nor another edge can bring such a lock back.
     private var ended: [String: Instant] = [:]
+    static let longestLock: Duration = .seconds(Int64(LockOperations.mostSeconds))
     /// Older locks are not taken up.
     static let memory: Duration = .seconds(7 * 86_400)
     /// One person can't use up all locks.
@@ -66,12 +78,9 @@ package struct LockTable: Sendable {
 
     var isEmpty: Bool { self.locks.isEmpty }
 
-    package func all(at now: Instant) -> [DAVLock] { self.locks.values.filter { $0.ends > now } }
-
-    /// The tokens of locks that were given up, and that another edge may still believe in.
-    func allEnded(at now: Instant) -> [String] {
-        self.ended.filter { now < $0.value + .seconds(Int64(LockOperations.mostSeconds)) }.map(
-            \.key)
+    /// Sorted by token.
+    package func all(at now: Instant) -> [DAVLock] {
+        self.locks.values.filter { $0.ends > now }.sorted { $0.token < $1.token }
     }
 
     /// Those that hold for an item, by their tokens.
@@ -108,32 +117,68 @@ package struct LockTable: Sendable {
         guard let lock = self.locks[token], lock.ends > now, lock.person == person else {
             return nil
         }
+        self.locks[token]?.revision &+= 1
         self.locks[token]?.seconds = seconds
         self.locks[token]?.ends = now + .seconds(Int64(seconds))
         return self.locks[token]
     }
 
-    package mutating func remove(_ token: String, at now: Instant) {
-        self.locks[token] = nil
-        self.ended = self.ended.filter { now < $0.value + Self.memory }
-        if self.ended.count < Self.limit { self.ended[token] = now }
-    }
-
     /// Notes where the item of a lock is now. It may be another item that took the place of the first.
     package mutating func place(_ token: String, at lineage: [ItemNumber]) -> DAVLock? {
+        self.locks[token]?.revision &+= 1
         self.locks[token]?.lineage = lineage
         return self.locks[token]
     }
 
-    /// Hears that a lock was given up, perhaps once more.
-    mutating func learn(endOf token: String, at now: Instant) {
-        if self.ended[token] == nil { self.remove(token, at: now) }
+    /// Ends a lock, and remembers its token. Beyond `limit` tokens, the oldest tenth is forgotten.
+    ///
+    /// - Parameter expires: when the lock would have expired at the latest.
+    package mutating func remove(_ token: String, expires: Instant) {
+        self.locks[token] = nil
+        self.ended[token] = min(self.ended[token] ?? expires, expires)
+        guard self.ended.count > Self.limit else { return }
+        let oldest = self.ended.sorted { ($0.value, $0.key) < ($1.value, $1.key) }
+        for (token, _) in oldest.prefix(Self.limit / 10) { self.ended[token] = nil }
     }
 
-    /// Takes a lock that another edge knows.
-    package mutating func learn(_ lock: DAVLock, at now: Instant) {
+    /// Frees the memory of expired locks and old tokens.
+    mutating func removeExpired(at now: Instant) {
         self.locks = self.locks.filter { $0.value.ends > now }
-        guard self.locks.count < Self.limit, self.ended[lock.token] == nil else { return }
+        self.ended = self.ended.filter { now < $0.value + Self.memory }
+    }
+
+    // MARK: Other edges
+
+    /// Takes a lock that another edge knows, unless this edge knows a later state of it.
+    package mutating func learn(_ lock: DAVLock, at now: Instant) {
+        guard self.ended[lock.token] == nil else { return }
+        if let known = self.locks[lock.token] {
+            guard known.ends > now ? lock.rank > known.rank : lock.rank >= known.rank else {
+                return
+            }
+        } else {
+            guard self.locks.count < Self.limit else { return }
+        }
         self.locks[lock.token] = lock
+    }
+
+    package func digest(at now: Instant) -> LockDigest {
+        var digest = LockDigest()
+        for lock in self.locks.values where lock.ends > now {
+            digest.add(lock.token, state: lock.rank)
+        }
+        for (token, expires) in self.ended where expires > now { digest.add(token, state: 0) }
+        return digest
+    }
+
+    /// The locks and ends of locks that an edge with this digest may have missed.
+    func news(missingFrom other: LockDigest, at now: Instant) -> [LockNews] {
+        let own = self.digest(at: now)
+        guard own != other else { return [] }
+        let held = self.all(at: now).filter { own.differs(from: other, around: $0.token) }
+        let ended = self.ended
+            .filter { $0.value > now && own.differs(from: other, around: $0.key) }
+            .sorted { $0.key < $1.key }
+        return held.map(LockNews.held) + ended.map { .ended(token: $0.key, expires: $0.value) }
     }
 }

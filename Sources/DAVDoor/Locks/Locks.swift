@@ -24,10 +24,10 @@ package final class Locks: Sendable {
     var areNone: Bool { self.table.withLock { $0.isEmpty } }
 
     /// Notes where the item of a lock is now.
-    func place(_ lock: DAVLock, at lineage: [ItemNumber]) {
+    package func place(_ lock: DAVLock, at lineage: [ItemNumber]) {
         let now = self.environment.now
         let placed = self.table.withLock { $0.place(lock.token, at: lineage) }
-        if let placed { self.tell(of: placed, at: now) }
+        if let placed { self.tell(.held(placed), at: now) }
     }
 
     /// Reads the table.
@@ -40,15 +40,15 @@ package final class Locks: Sendable {
     package func insert(_ lock: DAVLock) -> Bool {
         let now = self.environment.now
         guard self.table.withLock({ $0.insert(lock, at: now) }) else { return false }
-        self.tell(of: lock, at: now)
+        self.tell(.held(lock), at: now)
         return true
     }
 
     /// Lets a lock last longer. Nil if it has ended, or belongs to somebody else.
-    func renew(_ token: String, of person: PersonName, seconds: UInt32) -> DAVLock? {
+    package func renew(_ token: String, of person: PersonName, seconds: UInt32) -> DAVLock? {
         let now = self.environment.now
         let lock = self.table.withLock { $0.renew(token, of: person, seconds: seconds, at: now) }
-        if let lock { self.tell(of: lock, at: now) }
+        if let lock { self.tell(.held(lock), at: now) }
         return lock
     }
 
@@ -79,8 +79,9 @@ package final class Locks: Sendable {
 
     package func remove(_ token: String) {
         let now = self.environment.now
-        self.table.withLock { $0.remove(token, at: now) }
-        self.tellEdges(LockNews.ended(token: token).encoded)
+        let expires = now + LockTable.longestLock
+        self.table.withLock { $0.remove(token, expires: expires) }
+        self.tell(.ended(token: token, expires: expires), at: now)
     }
 
     /// Ends the locks on an item that is gone from its place, and on everything below it.
@@ -91,55 +92,49 @@ package final class Locks: Sendable {
 
     // MARK: Other edges
 
-    /// Asks the others for their locks, now and whenever this process was stopped for a time: it has missed messages then.
+    /// The pause between two digests doubles within these bounds, so an edge that starts learns the locks soon.
+    private static let digestPauses: ClosedRange<Duration> = .milliseconds(200)...(.seconds(5))
+    /// The moment of a message, on the clock that messages use.
+    private static let messageTime = Instant(nanoseconds: 0)
+
+    /// Sends the digest of the table regularly. The other edges reply with the news that this one has missed.
     package func begin(on loop: any EventLoop) {
         loop.spawn {
-            do {
-                while true {
-                    // The others may not be reached at once.
-                    for pause in Self.pausesAfterAsking {
-                        self.tellEdges(LockNews.wanted.encoded)
-                        try await loop.sleep(for: pause)
-                    }
-                    var before = loop.now
-                    repeat {
-                        before = loop.now
-                        try await loop.sleep(for: Self.step)
-                    } while loop.now - before < Self.step * 2
+            var pause = Self.digestPauses.lowerBound
+            while true {
+                let now = self.environment.now
+                let digest = self.table.withLock { table in
+                    table.removeExpired(at: now)
+                    return table.digest(at: now)
                 }
-            } catch {
-                // The edge ends.
+                self.tell(.digest(digest), at: now)
+                do { try await loop.sleep(for: pause) } catch { return }
+                pause = min(pause * 2, Self.digestPauses.upperBound)
             }
         }
     }
 
-    private static let pausesAfterAsking: [Duration] = [
-        .milliseconds(200), .seconds(1), .seconds(3), .seconds(5), .seconds(10), .seconds(20),
-    ]
-    private static let step: Duration = .seconds(2)
-
-    private func tell(of lock: DAVLock, at now: Instant) {
-        var lock = lock
-        lock.ends = Instant(nanoseconds: UInt64(clamping: (lock.ends - now).wholeNanoseconds))
-        self.tellEdges(LockNews.held(lock).encoded)
-    }
-
-    package func receive(_ message: [UInt8]) {
+    /// - Parameter reply: sends a message to the edge that sent this one.
+    package func receive(_ message: [UInt8], reply: ([UInt8]) -> Void) {
         let news: LockNews
         do throws(FormatFault) { news = try LockNews(decoding: message) } catch { return }
         let now = self.environment.now
-        switch news {
-        case .held(var lock):
-            lock.ends = now + .nanoseconds(Int64(clamping: lock.ends.nanoseconds))
-            self.table.withLock { $0.learn(lock, at: now) }
-        case .ended(let token): self.table.withLock { $0.learn(endOf: token, at: now) }
-        case .wanted:
-            let (held, ended) = self.with { (table, now) in
-                (table.all(at: now), table.allEnded(at: now))
-            }
-            for lock in held { self.tell(of: lock, at: now) }
-            for token in ended { self.tellEdges(LockNews.ended(token: token).encoded) }
+        switch news.movingClock(from: Self.messageTime, to: now) {
+        case .held(let lock): self.table.withLock { $0.learn(lock, at: now) }
+        case .ended(let token, let expires):
+            self.table.withLock { $0.remove(token, expires: expires) }
+        case .digest(let digest):
+            let missed = self.table.withLock { $0.news(missingFrom: digest, at: now) }
+            for news in missed { reply(Self.message(news, at: now)) }
         }
+    }
+
+    private func tell(_ news: LockNews, at now: Instant) {
+        self.tellEdges(Self.message(news, at: now))
+    }
+
+    private static func message(_ news: LockNews, at now: Instant) -> [UInt8] {
+        news.movingClock(from: now, to: Self.messageTime).encoded
     }
 }
 
