@@ -2,6 +2,7 @@
 
 import io
 import pathlib
+import re
 import subprocess
 import tarfile
 
@@ -53,6 +54,20 @@ def lose_thousand(files, name, password):
     files.send("GET", f"files?path={name}/lost", status=404)
 
 
+def find_thousand(ada, files):
+    """A search says when it has left results out, and keeps the selection while files change."""
+    count = sum("1" in str(number) for number in (*range(60), *range(2_200)))
+    ada.page.evaluate("location.hash = '#/search/1'")
+    expect(ada.page.get_by_text(re.compile(r"^The first \d{3} results"))).to_be_visible()
+    ada.expect_usable_by_all()
+    ada.press("Show all")
+    expect(ada.page.get_by_text(f"{count:,} results", exact=True)).to_be_visible()
+    ada.page.keyboard.press("Control+a")
+    files.send("PUT", f"content/{ada.name}/1 more", b"x", status=201)
+    expect(ada.page.get_by_text(f"{count + 1:,} results", exact=True)).to_be_visible()
+    expect(ada.page.get_by_text(f"{count:,} selected")).to_be_visible()
+
+
 def lose_files(browser, url, name, directory):
     password = operate("add", name)
     files = sign_in(name, password)
@@ -80,6 +95,7 @@ def lose_files(browser, url, name, directory):
     later.press("Undo")
     expect(later.page.get_by_text("1,005 items restored")).to_be_visible()
     expect(grid).to_have_attribute("aria-rowcount", "1006")
+    find_thousand(later, files)
     for visitor in (ada, later):
         assert not visitor.errors, visitor.errors
     later.page.context.close()

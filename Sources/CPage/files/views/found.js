@@ -17,7 +17,9 @@ import {openMenu} from "../parts/menu.js";
 import {selectionBar} from "../parts/selection-bar.js";
 import {makeTabs} from "../parts/tabs.js";
 
-const mostFound = 500;
+/** A search stops after this many results, until the person asks for all. */
+const firstResults = 500;
+const resultsPerRequest = 500;
 const typingPauseMilliseconds = 200;
 /** Several changes at once are one reason to look again. */
 const changePauseMilliseconds = 500;
@@ -113,6 +115,11 @@ export class RecentView extends FoundView {
 
 export class SearchView extends FoundView {
     #field;
+    #refresh;
+    #count = element("p", {class: "finding", role: "status", hidden: true});
+    /** The text whose results are on the screen. */
+    #shownText = "";
+    #wantsAll = false;
     #timer = null;
     #asking = new AbortController();
 
@@ -121,10 +128,13 @@ export class SearchView extends FoundView {
             "aria-label": "Search all your files", oninput: () => this.#searchSoon()});
         super(context, element("label", {class: "search whole"}, icon("search"), field));
         this.#field = field;
+        this.#refresh = context.refresh;
+        this.grid.element.before(this.#count);
     }
 
     async open([text = ""]) {
-        if (this.#field.value.trim() !== text) this.#field.value = text;
+        const isTyping = this.#timer !== null;
+        if (!isTyping && this.#field.value.trim() !== text) this.#field.value = text;
         if (document.activeElement === document.body) this.#field.focus();
         await this.#search(text);
     }
@@ -139,6 +149,7 @@ export class SearchView extends FoundView {
     #searchSoon() {
         clearTimeout(this.#timer);
         this.#timer = setTimeout(() => {
+            this.#timer = null;
             const text = this.#field.value.trim();
             go(linkTo("search", ...(text ? [text] : [])), {replace: true});
         }, typingPauseMilliseconds);
@@ -148,23 +159,49 @@ export class SearchView extends FoundView {
         this.#asking.abort();
         this.#asking = new AbortController();
         const {signal} = this.#asking;
+        const isRepeated = text === this.#shownText;
+        if (!isRepeated) this.#wantsAll = false;
         if (text === "") {
+            this.#shownText = text;
+            this.#count.hidden = true;
             this.show([], {title: "What do you look for?", text: "Type a part of a name."});
             return;
         }
         const found = [];
-        let cursor;
-        do {
-            const page = await send("GET", "search", {query: {q: text, cursor}, signal}).catch(error => {
+        for (let cursor, isDone = false; !isDone;) {
+            const query = {q: text, limit: resultsPerRequest, cursor};
+            const page = await send("GET", "search", {query, signal}).catch(error => {
                 if (signal.aborted) return null;
                 throw error;
             });
             if (page === null) return;
             found.push(...page.files);
             cursor = page.next_cursor;
-            this.show([...found], {title: cursor ? "Searching…" : "Nothing found",
-                text: cursor ? "" : `No name in your files has “${text}”.`});
-        } while (cursor && found.length < mostFound);
+            isDone = !cursor || (!this.#wantsAll && found.length >= firstResults);
+            // A list that shrinks for a moment loses its selection and its scroll position.
+            if (isDone || !isRepeated) this.#showResults(text, [...found], {isDone, hasMore: Boolean(cursor)});
+        }
+    }
+
+    #showResults(text, files, {isDone, hasMore}) {
+        this.#shownText = text;
+        this.show(files, isDone ? {title: "Nothing found", text: `No name in your files has “${text}”.`}
+            : {title: "Searching…", text: ""});
+        const results = format.count(files.length, "result");
+        this.#count.hidden = files.length === 0;
+        if (isDone && hasMore) {
+            this.#count.replaceChildren(`The first ${results}.`,
+                element("button", {class: "button link", type: "button", onclick: () => this.#showAll()}, "Show all"));
+        } else {
+            this.#count.textContent = isDone ? results : `${results} so far`;
+        }
+    }
+
+    #showAll() {
+        this.#wantsAll = true;
+        this.#count.textContent = "Searching…";
+        this.grid.element.focus();
+        this.#refresh();
     }
 }
 
