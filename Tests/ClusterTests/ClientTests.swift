@@ -104,6 +104,20 @@ extension ClusterTests {
 
     @Test(
         .enabled(
+            if: getuid() == 0 && FileHandle(forUpdatingAtPath: "/dev/fuse") != nil
+                && FileManager.default.isExecutableFile(atPath: "/sbin/mount.davfs"),
+            "SKIPPED: NO MOUNTS: the test needs root, /dev/fuse and davfs2"))
+    func `a drive that davfs2 has mounted works like a disk`() async throws {
+        try await withCluster { fixture in
+            let plan = fixture.cluster.plan
+            let said = try await fixture.run(
+                "python3", [clients + "/mounted_drive.py", plan.program, plan.directory])
+            #expect(said == "a mounted drive works like a disk\n")
+        }
+    }
+
+    @Test(
+        .enabled(
             if: FileManager.default.isExecutableFile(atPath: "/usr/bin/nextcloudcmd"),
             "SKIPPED: NO SYNC CLIENT: install nextcloud-desktop-cmd"))
     func `no text is lost between devices that sync while others write`() async throws {
