@@ -34,6 +34,21 @@ import Testing
         #expect(self.plan.file(of: chunks, size: 25_000_000) == chunks)
     }
 
+    @Test func `chunks with ranges are a file, unless they would replace each other`() throws {
+        let chunks = try self.sent(
+            ["000-010485759": 10 << 20, "010485760-010485761": 2], self.plan)
+        #expect(self.plan.file(of: chunks, size: nil) == chunks)
+        #expect(["1024-2047", "0-", "-1", "0-1-2"].compactMap(self.plan.number).isEmpty)
+    }
+
+    @Test(arguments: [("00001", "00003"), ("0", "20000000"), ("2", "3")])
+    func `chunks with a gap are no file, even if the client states no size`(
+        first: String, second: String
+    ) throws {
+        let chunks = try self.sent([first: 10_000_000, second: 5], self.plan)
+        #expect(self.plan.file(of: chunks, size: nil) == nil)
+    }
+
     @Test func `chunks that an interrupted client has left are no part of the file`() throws {
         // It had sent from 10 MB on before, and now takes larger chunks.
         let chunks = try self.sent(

@@ -1,7 +1,7 @@
 import Catalog
 import Primitives
 
-/// Which part of an upload a chunk is. Some clients name their chunks 0, 1, 2 and so on, others by the offset of the chunk
+/// Which part of an upload a chunk is. Some clients name their chunks 0, 1, 2 and so on, others by their offsets or ranges
 /// in the file. Parts have numbers up to 10,000, so an offset is divided by a unit that fits the file.
 package struct ChunkPlan: Equatable {
     /// No client sends smaller chunks than this, but the last.
@@ -33,6 +33,11 @@ package struct ChunkPlan: Equatable {
 
     /// Nil for what no client calls a chunk.
     package func number(of name: String) -> PartNumber? {
+        let bounds = name.split(separator: "-", omittingEmptySubsequences: false).map { UInt64($0) }
+        if bounds.count == 2, let offset = bounds[0], bounds[1] != nil {
+            // Chunks that are smaller than the unit would replace each other.
+            return (1..<self.unit).contains(offset) ? nil : self.number(at: offset)
+        }
         guard let number = UInt64(name) else { return nil }
         return self.number(at: number < Self.most ? number * self.unit : number)
     }
@@ -55,18 +60,21 @@ package struct ChunkPlan: Equatable {
         return chain
     }
 
+    /// Whether the chunks are numbered without a gap, from 0 or, as phones do it, from 1.
+    private static func areCounted(_ chunks: [Chunk]) -> Bool {
+        let first = min(chunks.first.map { Int($0.number.rawValue) } ?? 1, 2)
+        return chunks.enumerated().allSatisfy {
+            Int($0.element.number.rawValue) == $0.offset + first
+        }
+    }
+
     /// What a client that was interrupted gets to know of its chunks: their names and sizes. Deleted ones are empty.
     package func list(_ chunks: [Chunk]) -> [(name: String, size: UInt64)] {
         let chain = self.chain(chunks)
         let present = chunks.filter { $0.size > 0 }
         if chain.count == present.count { return chain.map { ("\($0.offset)", $0.chunk.size) } }
-        // Phones count from 1.
-        let first = min(present.first.map { Int($0.number.rawValue) } ?? 1, 2)
-        let areCounted = present.enumerated().allSatisfy {
-            Int($0.element.number.rawValue) == $0.offset + first
-        }
         // Chunks by offset with a gap: only those before it are of use.
-        guard areCounted else { return chain.map { ("\($0.offset)", $0.chunk.size) } }
+        guard Self.areCounted(present) else { return chain.map { ("\($0.offset)", $0.chunk.size) } }
         return present.map { ("\($0.number.rawValue - 1)", $0.size) }
     }
 
@@ -75,7 +83,10 @@ package struct ChunkPlan: Equatable {
     /// - Parameter size: of the file; nil: the client hasn't said it.
     package func file(of chunks: [Chunk], size: UInt64?) -> [Chunk]? {
         let present = chunks.filter { $0.size > 0 }
-        guard let size else { return present.isEmpty ? nil : present }
+        guard let size else {
+            let hasNoGap = Self.areCounted(present) || self.chain(chunks).count == present.count
+            return hasNoGap && !present.isEmpty ? present : nil
+        }
         // After an interruption a client may go on with other offsets, and leave chunks that nothing needs.
         return [self.chain(chunks).map(\.chunk), present].first { chunks in
             !chunks.isEmpty && chunks.reduce(0) { $0 + $1.size } == size

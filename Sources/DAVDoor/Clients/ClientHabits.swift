@@ -19,6 +19,8 @@ struct ClientHabits {
     let unreadableProperty: XMLName?
     /// What the client takes for a drive without a limit; nil: no number at all, as in RFC 4331.
     let unlimitedRoom: Int64?
+    /// The largest file to plan chunks for if the client states no size. rclone names its chunks by their ranges.
+    let assumedFileBytes: UInt64?
 
     init(_ head: RequestHead) {
         let agent = head.fields.text("user-agent") ?? ""
@@ -29,6 +31,7 @@ struct ClientHabits {
         let isOwnCloudPhone = agent.contains("ownCloud-android/")
         self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
         self.unlimitedRoom = isOwnCloudPhone ? -3 : nil
+        self.assumedFileBytes = agent.hasPrefix("rclone/") ? 50_000_000_000 : nil
         self.isDesktopSync = version != nil
         self.sendsManyFiles = version.map { !$0.lexicographicallyPrecedes([3, 10]) } ?? false
         self.foldsNames = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]

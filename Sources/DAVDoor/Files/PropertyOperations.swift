@@ -196,7 +196,9 @@ enum PropertyOperations {
     static func patch(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let patches = try self.patches(try await request.document())
         let target = try await request.target(path, withFolder: false)
-        guard let item = target.item else { throw .notFound }
+        guard let place = target.place, ClientHabits(request.head).means(place, by: target.path)
+        else { throw .notFound }
+        let item = place.item
         try await request.check(target, .item)
         let before = Description(of: item)
         var description = before
@@ -230,17 +232,24 @@ enum PropertyOperations {
     /// What clients can say of an item.
     private struct Description: Equatable {
         private let isFolder: Bool
+        private let checksums: [String]
         private(set) var properties: DeadProperties
         private(set) var modifiedNanoseconds: Int64?
 
         init(of item: Item) {
             self.isFolder = item.isFolder
+            self.checksums = item.file.map { FileChecksums($0.head).all } ?? []
             self.properties = DeadProperties(of: item)
             self.modifiedNanoseconds = item.file?.details.modifiedNanoseconds
         }
 
         /// False if only the server can say this, or if it makes no sense.
         mutating func take(_ patch: Patch) -> Bool {
+            // rclone repeats the checksum of a file when it sets the date.
+            if case .set(let sums) = patch, patch.name == XMLName(XMLName.ownCloud, "checksums") {
+                return !sums.children.isEmpty
+                    && sums.children.allSatisfy { self.checksums.contains($0.text) }
+            }
             let isDate = LiveProperty.dateNames.contains(patch.name)
             guard isDate || LiveProperty.named(patch.name) == nil else { return false }
             switch patch {
