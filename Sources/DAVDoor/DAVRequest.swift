@@ -20,6 +20,11 @@ struct DAVRequest {
     let signedIn: SignedInPerson
     /// Who asks drives for something.
     let subject: Subject
+    /// For questions to drives.
+    var deadline: Instant
+
+    /// For the last step of a transfer, which may have outlasted the deadline.
+    static let commitTimeout: Duration = .seconds(30)
 
     init(
         _ exchange: DoorExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
@@ -34,11 +39,11 @@ struct DAVRequest {
         self.links = links
         self.people = people
         self.signedIn = signedIn
+        self.deadline = exchange.deadline
         self.subject = signedIn.subject(at: exchange.request.remoteAddress.host)
     }
 
     var head: RequestHead { self.exchange.head }
-    var deadline: Instant { self.exchange.deadline }
     var person: PersonName { self.signedIn.person.name }
 
     /// Signs the program out.

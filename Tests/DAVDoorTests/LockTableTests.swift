@@ -16,7 +16,7 @@ import Wire
             token: token, person: try #require(PersonName(person)),
             drive: try #require(BucketName("ada")),
             lineage: lineage.map(ItemNumber.init(rawValue:)), isDeep: isDeep, isShared: isShared,
-            owner: "", href: "/dav/ada", seconds: 60, ends: Self.start + .seconds(60))
+            owner: "", ends: Self.start + .seconds(60))
     }
 
     /// Whether the second lock is possible beside the first.
@@ -67,6 +67,14 @@ import Wire
         #expect(renewed == [nil, end, nil])
     }
 
+    @Test func `a renewal never shortens a lock`() throws {
+        var table = LockTable()
+        let lock = try self.lock("a", on: [1, 2])
+        _ = table.insert(lock, at: Self.start)
+        let renewed = table.renew("a", of: lock.person, seconds: 2, at: Self.start)
+        #expect(renewed?.ends == lock.ends)
+    }
+
     @Test func `edges understand each other's locks`() throws {
         let lock = try self.lock("a", on: [1, 2], isDeep: true, isShared: true)
         var table = LockTable()
@@ -74,7 +82,7 @@ import Wire
         let moved = table.place("a", at: [.root])
         let all: [LockNews] = [
             .held(try #require(moved)), .ended(token: "a", expires: lock.ends),
-            .digest(table.digest(at: Self.start)),
+            .digest(table.digest(at: Self.start), since: Timestamp(milliseconds: 7)),
         ]
         for news in all {
             #expect(try LockNews(decoding: news.encoded) == news)

@@ -67,7 +67,7 @@ private final class Edges: Sendable {
             do { try await work(edges, loop) } catch { Issue.record(error) }
         }
         withExtendedLifetime(edges) {
-            #expect(simulator.run(for: .seconds(300)).ending == .finished)
+            #expect(simulator.run(for: .seconds(900)).ending == .finished)
         }
         simulator.discard()
     }
@@ -82,7 +82,7 @@ private final class Edges: Sendable {
         return DAVLock(
             token: token.text, person: person,
             drive: try #require(BucketName("ada")), lineage: Array(Self.lineage[..<2]),
-            isDeep: true, isShared: false, owner: "", href: "/dav/ada/a", seconds: 600,
+            isDeep: true, isShared: false, owner: "",
             ends: environment.now + .seconds(600))
     }
 
@@ -128,7 +128,9 @@ private final class Edges: Sendable {
                 edges[active].place(lock, at: Self.lineage)
             }
             let latest = edges[active].with { $0.all(at: $1) }
-            #expect(latest.map(\.seconds) == [900] && latest.map(\.lineage) == [Self.lineage])
+            #expect(
+                latest.allSatisfy { $0.ends > lock.ends } && latest.map(\.lineage) == [Self.lineage]
+            )
             try await loop.sleep(for: .seconds(5))
             for edge in 0..<2 { #expect(edges[edge].with { $0.all(at: $1) } == latest) }
         }
@@ -143,6 +145,21 @@ private final class Edges: Sendable {
             try await edges.begin(on: loop)
             let replyCount = edges.replyCount.withLock { $0 }
             #expect(replyCount == 0)
+        }
+    }
+
+    @Test func `an expired lock stays so while edges restart one after the other`() {
+        self.run(edges: 2) { edges, loop in
+            try await edges.begin(on: loop)
+            let lock = try Self.lock(of: "ada", at: edges[0])
+            #expect(edges[0].insert(lock))
+            try await loop.sleep(for: .seconds(601))
+            for edge in 0..<2 {
+                edges.restart(edge, on: loop)
+                try await loop.sleep(for: .seconds(5))
+                edges[edge].takeUp(lock.token, of: lock.person, on: Self.lineage, in: lock.drive)
+                #expect(Self.known(to: edges[edge]).isEmpty)
+            }
         }
     }
 

@@ -37,7 +37,10 @@ extension UploadFolders {
         guard target.drive == self.drive else {
             return try await self.copy(table, of: folder, to: target, if: precondition, sums)
         }
-        if let sha1 = sums.sha1 { try await self.check(table, of: folder, against: sha1) }
+        if let sha1 = sums.sha1 {
+            try await self.check(table, of: folder, against: sha1)
+            try await self.request.checkLocksAgain(target)
+        }
         let file = try self.file(
             of: parts.filter { chosen.contains($0.number) }, table, sha1: sums.sha1, at: target)
         let put = PutFile(
@@ -45,7 +48,7 @@ extension UploadFolders {
             to: target.path, in: self.drive, by: self.request.subject,
             precondition: precondition)
         // The time for the answer may be over by now.
-        let deadline = self.request.exchange.loop.now + Self.commitTimeout
+        let deadline = self.request.exchange.loop.now + DAVRequest.commitTimeout
         let place = try await solving { () throws(DriveFault) in
             try await self.request.drives.change(put, deadline: deadline)
         }
@@ -62,13 +65,12 @@ extension UploadFolders {
         do throws(BodyFault) {
             while try await !body.next(upTo: Self.readBytes).isEmpty {}
         } catch {
-            if body.isWrong { throw StatedSums.mismatch }
+            if let problem = body.problem { throw problem }
             throw DAVProblem(source.fault.map { Refusal(of: $0) } ?? Refusal(of: error))
         }
     }
 
     private static let readBytes = 8 << 20
-    private static let commitTimeout: Duration = .seconds(30)
 
     private func body(
         of parts: PartTable, in folder: Folder
@@ -103,10 +105,12 @@ extension UploadFolders {
         copy.details.modifiedNanoseconds = try FileOperations.modified(self.request.head.fields)
         copy.precondition = precondition
         let body = try await self.body(of: parts, in: folder)
+        let checked = DigestedBody(body, expected: sums.sha1) {
+            () throws(DAVProblem) in try await self.request.checkLocksAgain(target)
+        }
         let place: LocatedItem
         do throws(DAVProblem) {
-            place = try await FileOperations.store(
-                DigestedBody(body, expected: sums.sha1), copy, self.request)
+            place = try await FileOperations.store(checked, copy, self.request)
         } catch { throw body.fault.map { DAVProblem(Refusal(of: $0)) } ?? error }
         await FileOperations.respond(
             place, in: target.drive, isNew: target.place == nil, self.request)

@@ -79,7 +79,8 @@ struct UploadFolders {
 
     private func open(_ name: String) async throws(DAVProblem) {
         guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
-        let plan = ChunkPlan(for: self.statedSize)
+        let plan = ChunkPlan(
+            for: self.statedSize ?? ClientHabits(self.request.head).assumedFileBytes)
         guard let key = ObjectKey("\(Self.prefix)\(name)/\(plan.unit)") else {
             throw .malformed("The name of the upload is too long")
         }
@@ -143,13 +144,15 @@ struct UploadFolders {
         _ body: DigestedBody, _ stated: StatedBody, as name: String, in folder: Folder
     ) async throws(DAVProblem) -> StoredPart {
         guard let number = folder.plan.number(of: name) else {
-            throw .malformed("A chunk is named by its number, or by its offset in the file")
+            throw .malformed(
+                "Name a chunk by its number, its offset or its range. Chunks of this upload need at least "
+                    + "\(folder.plan.unit) bytes, and the file can have 10,000 times as many")
         }
         do throws(AccessFault) {
             return try await self.request.drives.bytes.putPart(
                 number, of: folder.id, of: folder.key, in: self.drive, body, stated: stated,
                 on: self.request.exchange.loop, deadline: self.request.deadline)
-        } catch { throw body.isWrong ? StatedSums.mismatch : DAVProblem(Refusal(of: error)) }
+        } catch { throw body.problem ?? DAVProblem(Refusal(of: error)) }
     }
 
     func parts(

@@ -9,12 +9,18 @@ final class DigestedBody: BodySource {
     private let expected: [UInt8]?
     private var digest = SHA1Digest()
     private var result: [UInt8]?
-    /// Whether the bytes were others than the client has said.
-    private(set) var isWrong = false
+    private let checkAtEnd: () async throws(DAVProblem) -> Void
+    /// Why the body was refused after its last byte.
+    private(set) var problem: DAVProblem?
 
-    init(_ source: any BodySource, expected: [UInt8]? = nil) {
+    /// - Parameter checkAtEnd: runs after the last byte. If it throws, the bytes are not stored.
+    init(
+        _ source: any BodySource, expected: [UInt8]? = nil,
+        checkAtEnd: @escaping () async throws(DAVProblem) -> Void = {}
+    ) {
         self.source = source
         self.expected = expected
+        self.checkAtEnd = checkAtEnd
     }
 
     var verifiedChecksums: [ObjectChecksum] {
@@ -24,22 +30,27 @@ final class DigestedBody: BodySource {
 
     func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
-        try self.take(bytes[...])
+        try await self.take(bytes[...])
         return bytes
     }
 
     func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyFault) -> Int {
         let count = try await self.source.read(into: &bytes, at: part)
-        try self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
+        try await self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
         return count
     }
 
-    private func take(_ bytes: ArraySlice<UInt8>) throws(BodyFault) {
+    private func take(_ bytes: ArraySlice<UInt8>) async throws(BodyFault) {
         guard bytes.isEmpty else { return self.digest.update(bytes) }
         guard self.result == nil else { return }
         let result = self.digest.finish()
         self.result = result
-        self.isWrong = self.expected.map { $0 != result } ?? false
-        if self.isWrong { throw .malformed("the body has another SHA-1") }
+        do throws(DAVProblem) {
+            if let expected, expected != result { throw StatedSums.mismatch }
+            try await self.checkAtEnd()
+        } catch {
+            self.problem = error
+            throw .malformed(error.message)
+        }
     }
 }

@@ -56,7 +56,9 @@ enum FileOperations {
         upload.precondition = try request.precondition(forBytesAt: target, sums)
         upload.makesFolders = request.head.fields.text("x-nc-webdav-auto-mkcol") == "1"
         upload.stated.md5 = sums.md5
-        let body = DigestedBody(ExchangeBody(request.exchange), expected: sums.sha1)
+        let body = DigestedBody(ExchangeBody(request.exchange), expected: sums.sha1) {
+            () throws(DAVProblem) in try await request.checkLocksAgain(target)
+        }
         let stored = try await self.store(body, upload, request)
         if stored.role == .uploader {
             let folder = DriveItem(target.path.start, in: target.drive)
@@ -122,7 +124,7 @@ enum FileOperations {
             return try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
-            if body.isWrong { throw StatedSums.mismatch }
+            if let problem = body.problem { throw problem }
             if error == .refused(.noSuchItem) { throw .noFolder }
             throw DAVProblem(error)
         }

@@ -169,8 +169,12 @@ struct Listing {
     ) {
         let isSelf = item.number == place.item.number
         let lineage = isSelf ? place.lineage : place.lineage + [item.number]
-        let locks = self.request.locks.with { (table, now) in
-            table.isEmpty ? [] : table.locks(on: lineage, in: self.drive, at: now)
+        let nameCount = self.folder.names.count + (isSelf ? 0 : 1)
+        let locks = self.request.locks.with { (table, now) -> [ActiveLock] in
+            guard !table.isEmpty else { return [] }
+            return table.locks(on: lineage, in: self.drive, at: now).map {
+                ActiveLock($0, seenAt: href, nameCount: nameCount, lineage: lineage, now: now)
+            }
         }
         var view = ItemView(
             item: item, id: self.request.syncID(of: item, in: self.drive), owner: place.owner,

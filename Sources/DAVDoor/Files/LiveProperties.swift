@@ -13,7 +13,7 @@ struct ItemView {
     let role: DriveRole
     /// What the item is in, if that is no drive of the person.
     let mount: MountedItem?
-    let locks: [DAVLock]
+    let locks: [ActiveLock]
     /// How many bytes the drive has left; nil: it has no limit, or nobody has asked. Some clients need a negative number
     /// then.
     let roomBytes: Int64?
@@ -110,7 +110,7 @@ struct LiveProperty: Sendable {
             }.joined()
         },
         LiveProperty("lockdiscovery", isUsual: true) {
-            $0.locks.map(LockOperations.describe).joined()
+            $0.locks.map(\.xml).joined()
         },
         // RFC 4331
         LiveProperty("quota-used-bytes") { $0.item.isFolder ? "\($0.item.bytes)" : nil },

@@ -10,12 +10,12 @@ package enum LockNews: WireMessage, Equatable {
     /// A lock was given up. An edge that missed this may believe in the lock until `expires`.
     case ended(token: String, expires: Instant)
     /// A summary of the sender's table. The receiver replies with the parts in which its own table differs.
-    case digest(LockDigest)
+    /// The table has been kept `since` this time, by the sender or by edges that it has learned from.
+    case digest(LockDigest, since: Timestamp)
 
     private static let tokenBytes = 128
     /// Of what clients say of the person.
     package static let ownerBytes = 4_096
-    private static let hrefBytes = 1 << 16
 
     /// The same news with its time on another clock, which reads `new` when the present one reads `old`.
     func movingClock(from old: Instant, to new: Instant) -> LockNews {
@@ -43,17 +43,16 @@ package enum LockNews: WireMessage, Equatable {
             writer.write(lock.isDeep)
             writer.write(lock.isShared)
             writer.writeString(lock.owner)
-            writer.writeString(lock.href)
-            writer.write(lock.seconds)
             writer.write(lock.ends.nanoseconds)
             writer.write(lock.revision)
         case .ended(let token, let expires):
             writer.write(UInt8(2))
             writer.writeString(token)
             writer.write(expires.nanoseconds)
-        case .digest(let digest):
+        case .digest(let digest, let since):
             writer.write(UInt8(3))
             digest.encode(into: &writer)
+            writer.write(UInt64(bitPattern: since.milliseconds))
         }
     }
 
@@ -73,14 +72,16 @@ package enum LockNews: WireMessage, Equatable {
                     ) { (reader) throws(FormatFault) in ItemNumber(rawValue: try reader.read()) },
                     isDeep: try reader.readBool(), isShared: try reader.readBool(),
                     owner: try reader.readString(field: "owner", limit: Self.ownerBytes),
-                    href: try reader.readString(field: "URL", limit: Self.hrefBytes),
-                    seconds: try reader.read(), ends: Instant(nanoseconds: try reader.read()),
+                    ends: Instant(nanoseconds: try reader.read()),
                     revision: try reader.read()))
         case 2:
             self = .ended(
                 token: try reader.readString(field: "token", limit: Self.tokenBytes),
                 expires: Instant(nanoseconds: try reader.read()))
-        case 3: self = .digest(try LockDigest(from: &reader))
+        case 3:
+            self = .digest(
+                try LockDigest(from: &reader),
+                since: Timestamp(milliseconds: Int64(bitPattern: try reader.read())))
         default: throw .invalid(field: "news of locks", offset: at)
         }
     }

@@ -14,7 +14,7 @@ enum LockOperations {
     static func lock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let document = try await request.document()
         var target = try await request.target(path)
-        guard let document else { return try await self.renew(target, request) }
+        guard let document else { return try await self.renew(target, at: path, request) }
         guard document.fullName == .dav("lockinfo"), let scope = document.first(.dav("lockscope")),
             document.first(.dav("locktype"))?.first(.dav("write")) != nil
         else { throw .malformed("The body must be a lockinfo for a write lock") }
@@ -28,6 +28,7 @@ enum LockOperations {
         }
         let depth = try request.depth(else: .infinity)
         guard depth != .children else { throw .malformed("The depth of a lock is 0 or infinity") }
+        try ClientHabits(request.head).checkTwin(at: target)
         try await request.checkConditions(target)
         let isNew = target.place == nil
         if isNew { target = try await self.createFile(target, request) }
@@ -41,15 +42,13 @@ enum LockOperations {
         let lock = DAVLock(
             token: token.text, person: request.person, drive: target.drive,
             lineage: target.lineage, isDeep: depth == .infinity, isShared: isShared,
-            owner: owner,
-            href: path.base + DAVPath.escaped(target.path.names.map(\.description)),
-            seconds: seconds, ends: environment.now + .seconds(Int64(seconds)))
+            owner: owner, ends: environment.now + .seconds(Int64(seconds)))
         guard request.locks.insert(lock) else {
             var problem = DAVProblem.locked
             problem.condition = "no-conflicting-lock"
             throw problem
         }
-        await self.respond(isNew ? .created : .ok, lock, request, isNew: true)
+        await self.respond(isNew ? .created : .ok, lock, on: target, at: path, request, isNew: true)
     }
 
     /// A lock on a name that nothing has makes an empty file (RFC 4918 §7.3).
@@ -67,7 +66,7 @@ enum LockOperations {
     }
 
     private static func renew(
-        _ target: DAVTarget, _ request: DAVRequest
+        _ target: DAVTarget, at path: DAVPath, _ request: DAVRequest
     ) async throws(DAVProblem) {
         guard let text = request.head.fields.text("if"), let field = IfField(text) else {
             throw .malformed("A lock is made with a body, and renewed with the field If")
@@ -81,7 +80,7 @@ enum LockOperations {
             request.locks.renew($0, of: request.person, seconds: seconds)
         }
         guard let renewed else { throw .failed }
-        await self.respond(.ok, renewed, request, isNew: false)
+        await self.respond(.ok, renewed, on: target, at: path, request, isNew: false)
     }
 
     static func unlock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
@@ -90,7 +89,7 @@ enum LockOperations {
         else { throw .malformed("Lock-Token must have the token of a lock: <opaquelocktoken:...>") }
         let token = String(field.dropFirst().dropLast())
         let target = try await request.target(path)
-        guard target.place != nil else { throw .notFound }
+        guard let place = target.place else { throw .notFound }
         request.takeUpLocks([token], on: target)
         let lock = request.locks.with { (table, now) in
             table.locks(on: target.lineage, in: target.drive, at: now).first { $0.token == token }
@@ -100,7 +99,12 @@ enum LockOperations {
                 .conflict, "This is no lock of the file, or it has ended",
                 condition: "lock-token-matches-request-uri")
         }
-        guard lock.person == request.person else { throw DAVProblem(DriveRefusal.forbidden) }
+        // The holder may be gone, or have lost the right to the file (RFC 4918 §6.2).
+        let managesItem = place.role == .manager && lock.lineage.last == place.item.number
+        guard lock.person == request.person || managesItem else {
+            throw DAVProblem(
+                .forbidden, "Only \(lock.person) or a manager of the locked item can end this lock")
+        }
         request.locks.remove(token)
         await request.respond(.noContent)
     }
@@ -118,24 +122,18 @@ enum LockOperations {
     }
 
     private static func respond(
-        _ status: Status, _ lock: DAVLock, _ request: DAVRequest, isNew: Bool
+        _ status: Status, _ lock: DAVLock, on target: DAVTarget, at path: DAVPath,
+        _ request: DAVRequest, isNew: Bool
     ) async {
+        let names = target.path.names.map(\.description)
+        let active = ActiveLock(
+            lock, seenAt: path.base + DAVPath.escaped(names), nameCount: names.count,
+            lineage: target.lineage, now: request.locks.environment.now)
         let body =
             "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<d:prop xmlns:d=\"DAV:\">"
-            + "<d:lockdiscovery>\(self.describe(lock))</d:lockdiscovery></d:prop>\n"
+            + "<d:lockdiscovery>\(active.xml)</d:lockdiscovery></d:prop>\n"
         await request.respond(
             status,
             extend: { if isNew { $0.addChecked("Lock-Token", "<\(lock.token)>") } }, body: body)
-    }
-
-    /// An `activelock` (RFC 4918 §14.1).
-    static func describe(_ lock: DAVLock) -> String {
-        "<d:activelock><d:locktype><d:write/></d:locktype><d:lockscope>"
-            + (lock.isShared ? "<d:shared/>" : "<d:exclusive/>")
-            + "</d:lockscope><d:depth>\(lock.isDeep ? "infinity" : "0")</d:depth>"
-            + (lock.owner.isEmpty ? "" : "<d:owner>\(lock.owner)</d:owner>")
-            + "<d:timeout>Second-\(lock.seconds)</d:timeout>"
-            + "<d:locktoken><d:href>\(lock.token)</d:href></d:locktoken>"
-            + "<d:lockroot><d:href>\(lock.href)</d:href></d:lockroot></d:activelock>"
     }
 }

@@ -15,16 +15,13 @@ package struct DAVLock: Equatable, Sendable {
     package let isShared: Bool
     /// What the client says of the person, as XML.
     package let owner: String
-    /// The URL of the item, percent-encoded.
-    package let href: String
-    package var seconds: UInt32
     package var ends: Instant
     /// Counts renewals and moves.
     package var revision: UInt32
 
     package init(
         token: String, person: PersonName, drive: BucketName, lineage: [ItemNumber],
-        isDeep: Bool, isShared: Bool, owner: String, href: String, seconds: UInt32, ends: Instant,
+        isDeep: Bool, isShared: Bool, owner: String, ends: Instant,
         revision: UInt32 = 0
     ) {
         self.token = token
@@ -34,8 +31,6 @@ package struct DAVLock: Equatable, Sendable {
         self.isDeep = isDeep
         self.isShared = isShared
         self.owner = owner
-        self.href = href
-        self.seconds = seconds
         self.ends = ends
         self.revision = revision
     }
@@ -51,6 +46,11 @@ package struct DAVLock: Equatable, Sendable {
     func holds(for lineage: [ItemNumber], in drive: BucketName) -> Bool {
         guard self.drive == drive, let item = self.lineage.last else { return false }
         return self.isDeep ? lineage.contains(item) : lineage.last == item
+    }
+
+    /// How many folders its item is above the one at the end of `lineage`.
+    func levels(above lineage: [ItemNumber]) -> Int {
+        lineage.reversed().prefix { $0 != self.lineage.last }.count
     }
 
     /// Whether its item is the one at the end of `lineage`, or is below that.
@@ -111,6 +111,8 @@ package struct LockTable: Sendable {
     }
 
     /// Lets a lock last longer. Nil if it has ended, or belongs to somebody else.
+    ///
+    /// A renewal never shortens a lock: an edge that missed it would bring the longer one back.
     package mutating func renew(
         _ token: String, of person: PersonName, seconds: UInt32, at now: Instant
     ) -> DAVLock? {
@@ -118,8 +120,7 @@ package struct LockTable: Sendable {
             return nil
         }
         self.locks[token]?.revision &+= 1
-        self.locks[token]?.seconds = seconds
-        self.locks[token]?.ends = now + .seconds(Int64(seconds))
+        self.locks[token]?.ends = max(lock.ends, now + .seconds(Int64(seconds)))
         return self.locks[token]
     }
 
@@ -174,7 +175,6 @@ package struct LockTable: Sendable {
     /// The locks and ends of locks that an edge with this digest may have missed.
     func news(missingFrom other: LockDigest, at now: Instant) -> [LockNews] {
         let own = self.digest(at: now)
-        guard own != other else { return [] }
         let held = self.all(at: now).filter { own.differs(from: other, around: $0.token) }
         let ended = self.ended
             .filter { $0.value > now && own.differs(from: other, around: $0.key) }

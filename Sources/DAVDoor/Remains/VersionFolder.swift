@@ -76,6 +76,8 @@ struct VersionFolder {
     /// What the file has now is kept as a version.
     private func restore(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
         let path = ItemPath(from: item.number)
+        try await self.request.checkLocks(
+            try await self.request.target(path, in: item.drive), .item)
         _ = try await self.request.change(
             CopyFile(path, version: version, to: path, in: item.drive, by: self.request.subject))
         await self.request.respond(.noContent)

@@ -352,50 +352,6 @@ def dates():
     assert api("dora").send("GET", f"files/{id}/versions")["versions"] == []
 
 
-def lock(path, user="dora"):
-    document = ('<d:lockinfo xmlns:d="DAV:"><d:lockscope><d:exclusive/></d:lockscope><d:locktype><d:write/></d:locktype>'
-                "</d:lockinfo>")
-    return send("LOCK", path, document, 200, user=user)[0].headers["Lock-Token"]
-
-
-def locks():
-    """A lock stays with its place, holds for everybody, and ends with its file."""
-    top = "/dav/dora/locked"
-    for folder in (top, f"{top}/shared"):
-        send("MKCOL", folder, status=201)
-    for name in ("doc", "new", "shared/a", "moved", "deleted"):
-        send("PUT", f"{top}/{name}", b"1", 201)
-
-    # Some programs save by renaming a new file over the old one.
-    token = lock(f"{top}/doc")
-    send("MOVE", f"{top}/new", status=423, Destination=f"{url}{top}/doc")
-    send("MOVE", f"{top}/new", status=204, Destination=f"{url}{top}/doc", If=f"<{url}{top}/doc> ({token})")
-    send("PUT", f"{top}/doc", b"2", 423)
-    send("PUT", f"{top}/doc", b"2", 204, If=f"({token})")
-    send("UNLOCK", f"{top}/doc", status=204, Lock_Token=token)
-
-    # A lock on a folder holds for people who see only a part of it.
-    files = api("dora")
-    shared = files.send("GET", "files?path=dora/locked/shared")["id"]
-    files.send("POST", f"files/{shared}/grants", {"username": "carl", "role": "editor"}, status=201)
-    token = lock(top)
-    send("PUT", f"/dav/{shared}/a", b"2", 423, user="carl")
-    send("UNLOCK", top, status=204, Lock_Token=token)
-    token = lock(f"/dav/{shared}/a", user="carl")
-    send("DELETE", top, status=423)
-    send("UNLOCK", f"/dav/{shared}/a", status=204, user="carl", Lock_Token=token)
-
-    # Other doors know no locks.
-    for name in ("moved", "deleted"):
-        lock(f"{top}/{name}")
-        id = files.send("GET", f"files?path=dora/locked/{name}")["id"]
-        if name == "moved":
-            files.send("PATCH", f"files/{id}", {"path": "dora/moved"})
-        else:
-            files.send("DELETE", f"files/{id}")
-    send("DELETE", top, status=204)
-
-
 class Push:
     """The connection by which a client waits for changes."""
 
@@ -467,5 +423,5 @@ def names(document, above=""):
 def check():
     stated = call("GET", "cloud/capabilities", User_Agent="mirall/99.0.0")["capabilities"]
     assert set(names(stated)) == set(FEATURES), set(names(stated)) ^ set(FEATURES)
-    for test in dict.fromkeys([*FEATURES.values(), pictures, tags, dates, locks, unknown]):
+    for test in dict.fromkeys([*FEATURES.values(), pictures, tags, dates, unknown]):
         test()

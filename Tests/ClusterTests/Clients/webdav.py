@@ -12,6 +12,7 @@ import re
 import shutil
 
 import dav_calls
+import dav_locks
 import dav_names
 import dav_shares
 import phones
@@ -146,6 +147,25 @@ def chunks():
     send("DELETE", folder, status=204)
 
 
+def newer_rclone():
+    """The calls of rclone 1.73: chunks by range, and a date that comes with the checksum."""
+    data = os.urandom(11 << 20)
+    checksum = f"SHA1:{hashlib.sha1(data).hexdigest()}"
+    folder, path = "/remote.php/dav/uploads/dora/ranges", "/remote.php/dav/files/dora/ranges"
+    send("MKCOL", f"{folder}/", status=201, User_Agent="rclone/v1.73.3")
+    for start, end in ((0, 10 << 20), (10 << 20, len(data))):
+        send("PUT", f"{folder}/{start:015}-{end - 1:015}", data[start:end], 201)
+    send("MOVE", f"{folder}/.file", status=201, Destination=url + path, OC_Checksum=checksum)
+    assert send("GET", path)[1] == data
+    for stated in ("SHA1:00", checksum):
+        send("PROPPATCH", path, (
+            '<propertyupdate xmlns="DAV:" xmlns:oc="http://owncloud.org/ns"><set><prop>'
+            f"<lastmodified>981173106</lastmodified><oc:checksums><oc:checksum>{stated}</oc:checksum></oc:checksums>"
+            "</prop></set></propertyupdate>"), 207)
+        assert ("Feb 2001" in send("HEAD", path)[0].headers["Last-Modified"]) == (stated == checksum)
+    send("DELETE", path, status=204)
+
+
 def litmus():
     """Every check of `litmus`."""
     said = run("litmus", f"{url}/dav/dora/", "dora", password, cwd=work)
@@ -267,9 +287,11 @@ chunks()
 litmus()
 cadaver()
 rclone()
+newer_rclone()
 nextcloudcmd()
 owncloudcmd()
 dav_calls.check()
+dav_locks.check()
 dav_shares.check()
 dav_names.check()
 phones.check()
