@@ -1488,7 +1488,7 @@ components:
                     type: array
                     items:
                       type: object
-                      required: [number, size, status, url]
+                      required: [number, size, status, url, sha256]
                       properties:
                         number: {type: integer, minimum: 1, maximum: 10000}
                         size: {$ref: "#/components/schemas/Size"}
@@ -1499,6 +1499,12 @@ components:
                           description: >-
                             PUT the bytes there within 7 days, without a session.
                             Every edge takes them: replace the host
+                        sha256:
+                          type: string
+                          nullable: true
+                          description: >-
+                            Of a chunk that has come, in hexadecimal, until the upload is a file.
+                            Compare it with your bytes before you continue an upload
     Session:
       description: Signed in. Nobody can see the token again
       content:

@@ -197,12 +197,12 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// The SHA-256 of each chunk that stores hold; nil if the upload isn't open any more.
+    /// The SHA-256 of each chunk that stores hold, by its number; nil if the upload isn't open any more.
     package func hashes(
         of name: UploadName, deadline: Instant
-    ) async throws(DriveFault) -> Set<[UInt8]>? {
+    ) async throws(DriveFault) -> [Int: [UInt8]]? {
         try await self.parts(of: name, deadline: deadline).map {
-            Set($0.parts.compactMap(\.sha256))
+            $0.parts.reduce(into: [:]) { $0[Int($1.number.rawValue)] = $1.sha256 }
         }
     }
 

@@ -55,8 +55,8 @@ enum ContentOperations {
         let options = try await solving { () throws(Refusal) in try PutOptions(head) }
         upload.stated = options.stated
         var type = options.attributes.contentType
-        // Some clients name the type of a form for every body that they send.
-        if type == nil || type == "application/x-www-form-urlencoded" {
+        // Some clients name one of these types for every body that they send.
+        if [nil, "application/x-www-form-urlencoded", "application/octet-stream"].contains(type) {
             type = MediaType.of(fileName: try await self.name(of: file, request).description)
         }
         upload.attributes = ObjectAttributes(contentType: type)

@@ -296,10 +296,17 @@ enum UploadOperations {
         ]
     }
 
-    /// With a signed URL for each chunk that is missing.
+    /// With a signed URL for each chunk that is missing, and the hash of each other one.
     private static func describe(
         _ upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws(Problem) -> JSONValue {
+        var stored: [Int: [UInt8]] = [:]
+        if upload.received.count > 0 {
+            stored = try await solving { () throws(DriveFault) in
+                try await FileUploads(request.drives).hashes(
+                    of: name, deadline: request.exchange.deadline) ?? [:]
+            }
+        }
         var chunks: [JSONValue] = []
         for chunk in try await self.chunks(of: upload, name, hashes: hashes, request) {
             chunks.append(
@@ -307,6 +314,7 @@ enum UploadOperations {
                     Member("number", .integer(chunk.number)), Member("size", .size(chunk.size)),
                     Member("status", .text(chunk.url == nil ? "uploaded" : "not-uploaded")),
                     Member("url", chunk.url.map { .text($0) } ?? .null),
+                    Member("sha256", stored[chunk.number].map { .text(Hex.encode($0)) } ?? .null),
                 ]))
         }
         return .object(self.members(of: upload, name) + [Member("chunks", .array(chunks))])

@@ -148,7 +148,7 @@ enum ReferenceOperations {
                     of: UploadName(bucket: file.drive, id: unfinished.id),
                     deadline: request.exchange.deadline)
             {
-                return hashes
+                return Set(hashes.values)
             }
             let found = try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
