@@ -266,6 +266,9 @@ END
 FILE("uploads/queue.js")
 #embed "files/uploads/queue.js"
 END
+FILE("uploads/readable.js")
+#embed "files/uploads/readable.js"
+END
 FILE("uploads/send-form.js")
 #embed "files/uploads/send-form.js"
 END

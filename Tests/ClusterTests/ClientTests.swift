@@ -275,13 +275,17 @@ extension ClusterTests {
             if: ["rclone", "nextcloudcmd"].allSatisfy {
                 FileManager.default.isExecutableFile(atPath: "/usr/bin/\($0)")
             },
-            "SKIPPED: NO WEBDAV CLIENTS: ops/packages test could not install them"))
-    func `people use the web page as they expect`() async throws {
+            "SKIPPED: NO WEBDAV CLIENTS: ops/packages test could not install them"),
+        arguments: [
+            ("page.py", "the page does what people expect"),
+            ("page_troubles.py", "the page loses nothing when things go wrong"),
+        ])
+    func `people use the web page as they expect`(script: String, verdict: String) async throws {
         try await withCluster { fixture in
             let plan = fixture.cluster.plan
             let said = try await fixture.run(
-                python, [clients + "/page.py", plan.program, plan.directory])
-            #expect(said == "the page does what people expect\n")
+                python, [clients + "/" + script, plan.program, plan.directory])
+            #expect(said == verdict + "\n")
         }
     }
 

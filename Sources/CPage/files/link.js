@@ -1,5 +1,5 @@
 // What the pages behind links (LinkPage.swift) can do only with a script: times in the visitor's time zone, Markdown,
-// PDF, and the progress of uploads.
+// PDF, the way to the next file, and the progress of uploads.
 
 import * as format from "./core/format.js";
 import {element} from "./core/dom.js";
@@ -38,11 +38,34 @@ function showMarkdown(place) {
     place.replaceWith(renderMarkdown(place.textContent, names.join("/"), {linkTo, pictureAt}));
 }
 
+async function readPage(path) {
+    const answer = await fetch(path, {headers: {Accept: "text/html"}});
+    return new DOMParser().parseFromString(await answer.text(), "text/html");
+}
+
+/** Links and arrow keys lead to the other files of the folder. */
+async function offerNeighbours(preview) {
+    const words = location.pathname.split("/").filter(Boolean);
+    const isInFolder = words.length > 2;
+    if (!isInFolder) return;
+    const folder = await readPage(`/${words.slice(0, -1).join("/")}`);
+    const paths = [...folder.querySelectorAll(".listing li:not(:has(.icon-folder)) > a")]
+        .map(link => link.getAttribute("href"));
+    const at = paths.map(decodeURIComponent).indexOf(decodeURIComponent(location.pathname));
+    if (at < 0 || paths.length < 2) return;
+    const step = (text, href) => href ? element("a", {class: "button", href}, text) : element("span");
+    const steps = {ArrowLeft: step("Previous", paths[at - 1]), ArrowRight: step("Next", paths[at + 1])};
+    preview.after(element("nav", {class: "neighbours", "aria-label": "Other files"}, ...Object.values(steps)));
+    addEventListener("keydown", event => {
+        const isPlain = !(event.altKey || event.ctrlKey || event.metaKey || event.shiftKey);
+        if (isPlain && !event.target.closest("video, audio")) steps[event.key]?.click();
+    });
+}
+
 /** Shows the files that have just arrived. */
 async function refreshFolder() {
     if (!document.querySelector(".listing")) return;
-    const answer = await fetch(location.pathname, {headers: {Accept: "text/html"}});
-    const page = new DOMParser().parseFromString(await answer.text(), "text/html");
+    const page = await readPage(location.pathname);
     showTimes(page);
     for (const part of [".title", ".listing"]) {
         const latest = page.querySelector(part);
@@ -54,4 +77,5 @@ showTimes(document);
 hideMissingPictures();
 for (const text of document.querySelectorAll("[data-markdown]")) showMarkdown(text);
 for (const place of document.querySelectorAll("[data-pdf]")) showDocument(place);
+for (const preview of document.querySelectorAll(".preview")) offerNeighbours(preview);
 for (const form of document.querySelectorAll(".send")) new SendForm(form, refreshFolder);

@@ -1,8 +1,6 @@
 """The web page in a headless browser: somebody drops a folder, renames a file, looks at a picture, deletes
-and takes it back, while a second browser at another edge sees it happen. A large upload is interrupted, and
-goes on in another browser. Files that a program deleted come back. Then they share the folder, with a person who
-was invited a moment ago, with a team, and by links. In the end a node dies in the middle of an upload, and they
-sign in with a second factor.
+and takes it back, while a second browser at another edge sees it happen. Then they share the folder, with a person who
+was invited a moment ago, with a team, and by links. In the end they sign in with a second factor.
 
 usage: page.py HOLDFAST CLUSTER_DIRECTORY [URL [OTHER_URL]]     of the page; by default at the first two edges
 """
@@ -14,22 +12,18 @@ import os
 import re
 import struct
 import sys
-import tempfile
 import time
 import zipfile
 import zlib
 
-from playwright.sync_api import expect, sync_playwright
+from playwright.sync_api import expect
 
-from files_client import edges, operate
-from page_losses import lose_files
-from page_uploads import ANSWER, LARGE_FILES, drop_many, fill_drive, interrupt, outlive_node, outlive_session, \
-    outlive_silence, send_twins
-from page_visitor import Visitor
+from files_client import edges, operate, sign_in
+from page_uploads import ANSWER
+from page_visitor import Visitor, browser_beside
 
 urls = sys.argv[3:5]
 urls += [f"http://{edge}/ui/" for edge in edges[len(urls):2]]
-DEADLINE_MILLISECONDS = 20_000
 
 
 def picture(width, height):
@@ -54,6 +48,8 @@ FILES = {
     "trip/photos/beach 2.png": picture(40, 60),
     "trip/photos/raw/empty": b"",
 }
+
+
 def text_file(name):
     return {"name": name, "mimeType": "text/plain", "buffer": b"hello"}
 
@@ -219,7 +215,7 @@ def invite(browser, boss, name):
     return guest
 
 
-def share(ada, bob, directory):
+def share(ada, bob, directory, files):
     """One person gives another a role on a folder, and takes it away."""
     bob.link("Account").click()
     bob.press("Edit profile")
@@ -242,6 +238,10 @@ def share(ada, bob, directory):
     expect(bob.link("The plan.txt")).to_be_visible()
     bob.expect_usable_by_all()
     expect(bob.page.get_by_role("button", name="Upload", exact=True)).to_be_hidden()
+    trip = files.send("GET", f"files?path={ada.name}/trip")["id"]
+    for name in ("journey", "trip"):
+        files.send("PATCH", f"files/{trip}", {"name": name})
+        expect(bob.page.get_by_role("heading", name=name, exact=True)).to_be_attached()
     bob.select("The plan.txt")
     expect(bob.page.get_by_role("button", name="Download", exact=True)).to_be_visible()
     expect(bob.page.get_by_role("button", name="Delete", exact=True)).to_be_hidden()
@@ -325,7 +325,7 @@ def make_team(boss, ada, bob):
     expect(boss.page.get_by_role("gridcell", name=team)).to_have_count(0)
 
 
-def collect(browser, ada):
+def collect(browser, ada, directory):
     """Visitors of a link send files, and see nothing."""
     ada.link("Files").click()
     ada.select("trip")
@@ -333,11 +333,14 @@ def collect(browser, ada):
     visitor = Visitor(browser, ada.create_link("for pictures", use="uploader"))
     ada.page.keyboard.press("Escape")
     visitor.expect_usable_by_all()
+    visitor.drop(f"{directory}/trip", onto=visitor.page.get_by_label("Files"))
+    expect(visitor.page.get_by_role("button", name="Remove trip")).to_be_visible()
     visitor.page.get_by_label("Files").set_input_files([text_file("from outside.txt"), text_file("private.txt")])
     visitor.press("Remove private.txt")
     visitor.expect_usable_by_all()
     visitor.press("Send")
     expect(visitor.page.get_by_role("status")).to_have_text("Thank you. 1 file has arrived.")
+    expect(visitor.page.get_by_role("alert")).to_contain_text("“trip” has not arrived. It is a folder")
     ada.link("trip").click()
     expect(ada.link("from outside.txt")).to_be_visible()
 
@@ -396,6 +399,10 @@ def link(browser, ada):
     with visitor.page.expect_download() as download:
         visitor.link("Download").click()
     assert download.value.suggested_filename == "beach 1.png"
+    expect(visitor.link("Next")).to_be_visible()
+    expect(visitor.link("Previous")).to_be_hidden()
+    visitor.page.keyboard.press("ArrowRight")
+    expect(visitor.page.locator("img")).to_have_js_property("naturalWidth", 40)
     assert not visitor.errors, visitor.errors
     ada.press("Change “for everybody”")
     ada.page.get_by_label("Label").fill("for all")
@@ -460,40 +467,20 @@ def link(browser, ada):
 # Names are given out once, and the script may run again at the same cluster.
 person = f"visitor-{os.getpid()}"
 first_password = operate("add", person)
-with tempfile.TemporaryDirectory() as home, sync_playwright() as playwright:
-    large_files = {path: os.urandom(size) for path, size in LARGE_FILES.items()}
-    for path, content in {**FILES, ANSWER: b"yes", **large_files}.items():
-        os.makedirs(os.path.dirname(f"{home}/{path}"), exist_ok=True)
-        with open(f"{home}/{path}", "wb") as file:
-            file.write(content)
-    expect.set_options(timeout=DEADLINE_MILLISECONDS)
-    chromium = playwright.chromium.launch(
-        executable_path="/usr/bin/chromium", args=["--no-sandbox", "--no-proxy-server"],
-        env={**os.environ, "HOME": home})
+with browser_beside({**FILES, ANSWER: b"yes"}) as (chromium, home):
     ada = play(chromium, person, first_password, home)
-    interrupt(chromium, urls, person, first_password, home)
     use_two_tabs(chromium, person, first_password)
-    lose_files(chromium, urls[0], f"loser-{os.getpid()}", home)
-    send_twins(chromium, urls[0], person, first_password, home)
-    outlive_session(chromium, urls[0], person, first_password, home)
-    fill_drive(chromium, urls[0], f"full-{os.getpid()}", home)
-    drop_many(chromium, urls[0], person, first_password, home)
 
     boss = Visitor(chromium, urls[1])
     boss.sign_in(f"boss-{os.getpid()}", operate("add", f"boss-{os.getpid()}", "--administrator"))
     look_at_cluster(boss)
     bob = invite(chromium, boss, f"guest-{os.getpid()}")
-    share(ada, bob, home)
+    share(ada, bob, home, sign_in(person, first_password))
     make_team(boss, ada, bob)
-    collect(chromium, ada)
+    collect(chromium, ada, home)
     link(chromium, ada)
-    outlive_silence(chromium, person, first_password)
-    outlive_node(chromium, person, first_password, home)
-    boss.link("Cluster").click()
-    expect(boss.page.get_by_role("heading", name="1 of 5 nodes is down. 1 more may fail now")).to_be_visible()
     use_second_factor(chromium, ada, first_password)
     for visitor in (boss, bob, ada):
         assert not visitor.errors, (visitor.name, visitor.errors)
-    chromium.close()
 
 print("the page does what people expect")

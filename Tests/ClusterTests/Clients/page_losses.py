@@ -1,4 +1,4 @@
-"""Files that a program deletes by mistake, for `page.py`. Their owner sees it, and takes everything back at once."""
+"""Files that a program deletes by mistake, for `page_troubles.py`. Their owner sees it, and takes everything back at once."""
 
 import io
 import pathlib

@@ -1,4 +1,4 @@
-"""Uploads of the web page that meet with trouble, for `page.py`."""
+"""Uploads of the web page that meet with trouble, for `page_troubles.py`."""
 
 import os
 import re
@@ -71,6 +71,25 @@ def interrupt(browser, urls, name, password, directory):
     with open(other.download().path(), "rb") as received, open(f"{directory}/film.bin", "rb") as original:
         assert received.read() == original.read()
     assert not other.errors, other.errors
+
+
+def continue_changed(browser, url, name, password, directory):
+    """A file has changed since its upload was interrupted, but not its size. No version mixes old and new bytes."""
+    files = sign_in(name, password)
+    path = f"{name}/changed/draft.bin"
+    upload = files.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20}, status=201)
+    files.send("PUT", f"uploads/{upload['id']}/chunks/1", bytes(4 << 20))
+    ada = Visitor(browser, url)
+    ada.sign_in(name, password)
+    ada.choose(ada.page.get_by_role("button", name="Choose files"), f"{directory}/draft.bin")
+    expect(ada.page.get_by_text("“draft.bin” has changed")).to_be_visible()
+    expect(ada.page.get_by_text("1 file uploaded")).to_be_visible()
+    with open(f"{directory}/draft.bin", "rb") as original:
+        assert files.send("GET", f"content/{path}") == original.read()
+    versions = files.send("GET", f"files/{files.send('GET', f'files?path={path}')['id']}/versions")["versions"]
+    assert versions == [] and files.send("GET", "uploads") == {"uploads": []}, versions
+    assert not ada.errors, ada.errors
+    ada.page.context.close()
 
 
 def outlive_node(browser, name, password, directory):
@@ -169,9 +188,17 @@ def send_twins(browser, url, name, password, directory):
     copy of it, although it has its name, size and time."""
     ada = Visitor(browser, url)
     ada.sign_in(name, password)
-    ada.upload(*({"name": name, "mimeType": "", "buffer": name.encode()} for name in ("TWIN", "twin")))
+    twins = [{"name": name, "mimeType": "", "buffer": name.encode()} for name in ("TWIN", "twin")]
+    ada.upload(*twins)
     for shown in ("TWIN", "twin (2)"):
         expect(ada.link(shown)).to_be_visible()
+    expect(ada.page.get_by_text("2 files uploaded")).to_be_visible()
+    ada.upload(*reversed(twins))
+    ada.press("Replace")
+    expect(ada.link("twin (3)")).to_be_visible()
+    assert sign_in(name, password).send("GET", f"content/{name}/TWIN") == b"TWIN"
+    expect(ada.page.get_by_text("1 file uploaded")).to_be_visible()
+    ada.page.reload()
     path = f"{directory}/container"
     steps = (b"old", "1 file uploaded"), (b"old", "1 file already there"), (b"new", "is already there")
     for content, answer in steps:

@@ -1,10 +1,31 @@
 """Somebody who uses the web page in a browser, for the scripts of this folder."""
 
+import contextlib
+import os
+import tempfile
+
 from axe_playwright_python.sync_playwright import Axe
-from playwright.sync_api import expect
+from playwright.sync_api import expect, sync_playwright
 
 # Findings of these kinds keep somebody from using the page.
 GRAVE = ("serious", "critical")
+DEADLINE_MILLISECONDS = 20_000
+
+
+@contextlib.contextmanager
+def browser_beside(files):
+    """Chromium, and a directory that has these contents by path."""
+    with tempfile.TemporaryDirectory() as home, sync_playwright() as playwright:
+        for path, content in files.items():
+            os.makedirs(os.path.dirname(f"{home}/{path}"), exist_ok=True)
+            with open(f"{home}/{path}", "wb") as file:
+                file.write(content)
+        expect.set_options(timeout=DEADLINE_MILLISECONDS)
+        chromium = playwright.chromium.launch(
+            executable_path="/usr/bin/chromium", args=["--no-sandbox", "--no-proxy-server"],
+            env={**os.environ, "HOME": home})
+        yield chromium, home
+        chromium.close()
 
 
 class Visitor:
@@ -40,10 +61,10 @@ class Visitor:
     def select(self, name):
         self.page.get_by_role("button", name=f"Select {name}", exact=True).click()
 
-    def drop(self, path):
+    def drop(self, path, onto=None):
         """Drags a file or folder of this machine into the list, as a hand does."""
         expect(self.page.locator(".view.loading")).to_have_count(0)
-        box = self.page.get_by_role("grid").bounding_box()
+        box = (onto or self.page.get_by_role("grid")).bounding_box()
         place = {"x": box["x"] + box["width"] / 2, "y": box["y"] + box["height"] / 2}
         dragged = {"items": [], "files": [path], "dragOperationsMask": 1}
         tools = self.page.context.new_cdp_session(self.page)

@@ -15,6 +15,12 @@ const bytesOfUnit = 1_000_000_000;
 export const quotaField = (value = "") => field("Space for files in GB", "quota",
     {type: "number", min: 0, max: 9_000_000, step: "any", value, hint: "Empty for no limit"});
 
+/** The commands that do the same as a form. */
+export function commandHint(...commands) {
+    return element("p", {class: "hint commands"}, "On the command line:",
+        ...commands.map(command => element("code", {}, command)));
+}
+
 /** @returns the new person's username, or null */
 export async function add() {
     const made = await askForm({
@@ -26,6 +32,7 @@ export async function add() {
             ...profileFields(),
             quotaField(),
             checkbox("May manage other people", "administrator"),
+            commandHint("holdfast person add NAME", "holdfast person invite NAME"),
         ],
         save: async ({username, display_name: name, email, quota, administrator}) => ({
             username,

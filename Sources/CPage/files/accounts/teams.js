@@ -8,7 +8,7 @@ import {askForm, openDialog} from "../parts/dialog.js";
 import {field, makeForm} from "../parts/form.js";
 import {notify, report} from "../parts/notices.js";
 import {RoleList} from "../parts/role-list.js";
-import {bytesOf, describeUse, heirField, quotaField, setQuota} from "./actions.js";
+import {bytesOf, commandHint, describeUse, heirField, quotaField, setQuota} from "./actions.js";
 
 const nameRules = {required: true, minlength: 3, maxlength: 40, pattern: "[a-z0-9\\-]+",
     autocapitalize: "none", spellcheck: "false"};
@@ -21,6 +21,7 @@ export function create() {
             field("Name", "name",
                 {...nameRules, hint: "3 to 40 of a-z, 0-9 and -. The team gets a drive of this name"}),
             quotaField(),
+            commandHint("holdfast team create NAME"),
         ],
         save: async ({name, quota}) => {
             await createTeam({name, quota_bytes: bytesOf(quota)});

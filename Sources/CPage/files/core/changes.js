@@ -137,6 +137,8 @@ export class ChangeFeed extends EventTarget {
         }
         const query = {folder: this.#folder, since: this.#cursor, wait: waitSeconds};
         const {cursor, ...news} = await send("GET", "changes", {query, signal, waitSeconds, limitMilliseconds});
+        // The feed has no entry for the shared folder itself, which its owner may have renamed.
+        if (this.#folder && cursor !== this.#cursor && news.changes.length === 0) news.reset = true;
         this.#cursor = cursor;
         this.#tell({...news, cursor});
     }

@@ -314,7 +314,8 @@ export function askAboutTaken(files, folder) {
     const isOne = files.length === 1;
     const title = isOne ? `“${files[0].name}” is already there`
         : `${format.count(files.length, "name")} are already taken`;
-    const text = `“${folderName(folder)}” has ${isOne ? "this name" : "these names"} already. `
+    const examples = files.slice(0, 3).map(({name}) => `“${name}”`).join(", ") + (files.length > 3 ? " and more" : "");
+    const text = `“${folderName(folder)}” has ${isOne ? "this name" : examples} already. `
         + "What you replace can be restored for 30 days. Folders are never replaced.";
     return ask(title, element("p", {}, text), [
         {text: "Skip", outcome: "skip"},

@@ -3,7 +3,7 @@
 import * as drive from "../core/drive.js";
 import {element} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {report} from "../parts/notices.js";
+import {notify, report} from "../parts/notices.js";
 import {filesOfTransfer} from "../uploads/sources.js";
 
 const ownType = "application/x-holdfast-files";
@@ -52,6 +52,7 @@ export class DragAndDrop {
             event.preventDefault();
             const folder = this.#options.folder();
             if (folder) this.#options.upload(filesOfTransfer(event.dataTransfer), folder);
+            else notify("You can’t add files here", {kind: "problem"});
         });
     }
 

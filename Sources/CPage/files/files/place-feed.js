@@ -4,7 +4,7 @@ import {ChangeFeed} from "../core/changes.js";
 import * as drive from "../core/drive.js";
 import {isOwn, rememberShared, topOf} from "../core/places.js";
 
-/** Dispatches `changes` and `role`, as `ChangeFeed` does. */
+/** Dispatches `changes` and `role`, as `ChangeFeed` does, and `name` when the shared folder may have another one. */
 export class PlaceFeed extends EventTarget {
     #person;
     #notifications;
@@ -39,7 +39,16 @@ export class PlaceFeed extends EventTarget {
         this.#shared?.stop();
         this.#shared = feed;
         this.#relay(feed);
+        feed.addEventListener("changes", ({detail}) => { if (detail.reset) this.#readName(folder); });
         await feed.start();
+    }
+
+    async #readName({id}) {
+        // The view finds out by itself why a folder can't be read.
+        const folder = await drive.get(id).catch(() => null);
+        if (folder === null) return;
+        rememberShared(folder);
+        this.dispatchEvent(new Event("name"));
     }
 
     #relay(feed, signal) {

@@ -10,6 +10,8 @@ import {viewerOf} from "./kinds.js";
 import {decodeText} from "./text.js";
 
 const textLimitBytes = 1_000_000;
+/** Browsers take seconds to lay out many more. */
+const textLimitLines = 20_000;
 /** The page holds the whole document. */
 const documentLimitBytes = 200_000_000;
 
@@ -156,9 +158,11 @@ export class Viewer {
         readContent(path, answer => answer.arrayBuffer(), headers).then(async bytes => {
             const content = decodeText(bytes);
             if (content === null) return text.replaceWith(makeFailure());
-            if (render && isWhole) return text.replaceWith(await render(content));
-            text.textContent = content;
-            if (!isWhole) text.append(`\n\n… The file is longer. Download it to read on.`);
+            const shown = content.split("\n", textLimitLines).join("\n");
+            const isCut = !isWhole || shown.length < content.length;
+            if (render && !isCut) return text.replaceWith(await render(content));
+            text.textContent = shown;
+            if (isCut) text.append(`\n\n… The file is longer. Download it to read on.`);
         }).catch(() => text.replaceWith(makeFailure()));
         return text;
     }

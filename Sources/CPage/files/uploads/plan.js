@@ -21,6 +21,8 @@ export class UploadPlan {
     emptyFolders = [];
     #target;
     #places = new Map();
+    /** Files of the drive that belong to a dropped file. A second one with a similar name must not replace them. */
+    #claimed = new Set();
     /** By the name of the folder that was dropped; null is for files outside of folders. */
     #origins = new Map();
 
@@ -62,16 +64,21 @@ export class UploadPlan {
                 const name = freeName(file.name, place.files);
                 place.files.set(folded(name), {name, isComing: true});
                 uploads.push({file, path: `${place.path}/${name}`, isNew: true, folderID: place.id, origin});
-            } else if (areSame.get(item)) this.sameCount += 1;
-            else this.taken.push({file, place, other, origin});
+            } else if (areSame.get(item)) {
+                this.sameCount += 1;
+                this.#claimed.add(other);
+            } else this.taken.push({file, place, other, origin});
         }
         return uploads;
     }
 
     /** @param answer for all names that are taken: "replace" or "keep" (both) */
     resolve(answer) {
-        return this.taken.map(({file, place, other, origin}) => {
-            if (answer === "replace" && other.kind !== "folder") {
+        const isExact = ({file, other}) => file.name === other.name;
+        const exactFirst = [...this.taken].sort((a, b) => isExact(b) - isExact(a));
+        return exactFirst.map(({file, place, other, origin}) => {
+            if (answer === "replace" && other.kind !== "folder" && !this.#claimed.has(other)) {
+                this.#claimed.add(other);
                 return {file, path: `${place.path}/${other.name}`, isNew: false, origin};
             }
             const name = freeName(file.name, place.files);
@@ -103,7 +110,7 @@ export class UploadPlan {
 
     /** What a folder has that files go to. Only folders that exist are read, each one once. */
     async #placeAt(folders) {
-        const key = folders.join("/");
+        const key = folded(folders.join("/"));
         if (!this.#places.has(key)) this.#places.set(key, await this.#readPlace(folders));
         return this.#places.get(key);
     }

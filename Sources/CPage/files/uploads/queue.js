@@ -3,9 +3,11 @@
 import {pause, Problem} from "../core/api.js";
 import * as drive from "../core/drive.js";
 import {topOf} from "../core/places.js";
+import {notify} from "../parts/notices.js";
 import {largeBytes, openUpload, sendChunks} from "./chunks.js";
-import {isSame} from "./content.js";
+import {hasChunksOf, isSame} from "./content.js";
 import {Pace} from "./pace.js";
+import {canRead} from "./readable.js";
 import {sendFile} from "./transfer.js";
 import {Turns} from "./turns.js";
 import {discardUpload, fits, holding, rememberFile} from "./unfinished.js";
@@ -25,8 +27,8 @@ const costOfFileBytes = 100_000;
 
 /**
  * An upload is `{id, file, path, name, size, isNew, state, sentBytes, problem, attempts, serverID, folderID, origin,
- * continuedID}`. `serverID` names it in the API if it goes in chunks. `origin` is what plan.js says of the drop.
- * `continuedID` is the id of the file if another page began the upload. Its state is
+ * isUnchecked}`. `serverID` names it in the API if it goes in chunks. `origin` is what plan.js says of the drop.
+ * `isUnchecked`: another page began the upload, perhaps with other bytes. Its state is
  * - `interrupted`, until somebody chooses the file again: only the server knows this upload
  * - `waiting`, until there is a connection for it, or until the queue goes on
  * - `sending`
@@ -92,7 +94,7 @@ export class UploadQueue extends EventTarget {
             const sentBytes = Math.min(Number(size), received * Number(upload.chunk_size));
             this.#enroll({
                 name, folderID, serverID: id, size: Number(size), sentBytes, state: "interrupted",
-                modifiedAt: upload.modified_at, continuedID: upload.file_id, place: upload.place,
+                modifiedAt: upload.modified_at, isUnchecked: true, place: upload.place,
                 // Only for a file whose folder was deleted.
                 path: `${folderID.split(":")[0]}/${name}`,
             });
@@ -222,7 +224,7 @@ export class UploadQueue extends EventTarget {
     #enroll(known) {
         const upload = {
             id: `upload-${this.#lastID += 1}`, file: null, path: null, size: 0, isNew: false, folderID: null,
-            origin: null, continuedID: null, state: "waiting", sentBytes: 0, problem: null, attempts: 0, ending: null,
+            origin: null, isUnchecked: false, state: "waiting", sentBytes: 0, problem: null, attempts: 0, ending: null,
             serverID: null, receivedBytes: 0, ...known,
         };
         this.uploads.push(upload);
@@ -309,6 +311,7 @@ export class UploadQueue extends EventTarget {
     }
 
     async #sendChunks(upload, signal) {
+        if (upload.isUnchecked) await this.#check(upload, signal);
         const {file, path, isNew} = upload;
         if (upload.serverID === null) {
             upload.serverID = (await openUpload(file, path, isNew)).id;
@@ -331,32 +334,30 @@ export class UploadQueue extends EventTarget {
             if (error.kind === "upload-ended") upload.serverID = null;
             throw error;
         }
-        if (upload.continuedID !== null && !await this.#isWhole(upload)) return this.#sendChunks(upload, signal);
     }
 
-    /**
-     * Whether the file that was chosen again has the bytes of the one whose chunks the server had. If not, all of it
-     * has to be sent.
-     */
-    async #isWhole(upload) {
+    /** Begins again if the file that was chosen differs from the chunks that the server has. */
+    async #check(upload, signal) {
+        const {file, serverID, folderID, name} = upload;
+        const stopShowing = notify(`Comparing “${name}” with the part that has arrived…`, {kind: "busy"});
         try {
-            const stored = await drive.get(upload.continuedID);
-            if (await isSame(upload.file, stored, stored.name)) return true;
-            const fresh = {continuedID: null, serverID: null, receivedBytes: 0};
-            Object.assign(upload, {...fresh, path: stored.path, isNew: false});
-            return false;
-        } catch (error) {
-            // Uploaders can't see it, and somebody may have deleted it.
-            if (error.status === 404) return true;
-            throw error;
+            if (serverID === null || !await hasChunksOf(file, serverID, signal)) {
+                // The old upload has reserved room that the new one may need.
+                await this.#discard(upload);
+                Object.assign(upload, {path: `${folderID}/${name}`, isNew: true});
+                if (serverID !== null) notify(`“${name}” has changed, so all of it is sent again`);
+            }
+            upload.isUnchecked = false;
+        } finally {
+            stopShowing();
         }
     }
 
     /** What can't be discarded now is shown when the page is opened again. */
-    #discard(upload) {
+    async #discard(upload) {
         const id = upload.serverID;
         upload.serverID = null;
-        if (id !== null) discardUpload(id).catch(() => {});
+        if (id !== null) await discardUpload(id).catch(() => {});
     }
 
     /** Waits longer after each failure, and ends early when the connection is back. */
@@ -409,11 +410,6 @@ function driveOf({path}) {
 }
 
 const unreadable = "The file was changed or deleted on this device. Choose it again";
-
-/** Browsers refuse to send a file that has changed since it was chosen, and don't say why. */
-function canRead(file) {
-    return file.slice(0, 1).arrayBuffer().then(() => true, () => false);
-}
 
 async function isStored({file, path}) {
     const stored = await drive.find(path);

@@ -4,6 +4,7 @@ import * as format from "../core/format.js";
 import {element, icon, iconButton} from "../core/dom.js";
 import {iconOf} from "../files/kinds.js";
 import {Pace} from "./pace.js";
+import {canRead} from "./readable.js";
 
 /** The file itself was refused. After any other failure the next file would fail, too. */
 const refusedStatus = 400;
@@ -86,7 +87,11 @@ export class SendForm {
     }
 
     /** @returns the status of the answer, 0 without one */
-    #post(upload) {
+    async #post(upload) {
+        if (!await canRead(upload.file)) {
+            upload.problem = "It is a folder, or it has changed. Choose files, or send a folder as a zip.";
+            return refusedStatus;
+        }
         const body = new FormData();
         body.append("file", upload.file);
         const request = new XMLHttpRequest();

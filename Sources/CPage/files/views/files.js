@@ -179,6 +179,7 @@ export class FilesView {
     #listen() {
         const {signal} = this.#ending;
         this.#feed.addEventListener("changes", event => this.#take(event.detail), {signal});
+        this.#feed.addEventListener("name", () => this.#crumbs.show(this.#crumbs.names.join("/")), {signal});
         this.#feed.addEventListener("role", () => {
             this.#follow();
             if (this.#folder) this.#lookAgainSoon();
