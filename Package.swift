@@ -30,16 +30,10 @@ func program(_ name: String, _ dependencies: [String]) -> Target {
         swiftSettings: swiftSettings)
 }
 
-/// Tests run against optimised modules. Optimising their own code takes longer than it saves, unless that code
-/// does most of the work (`isOptimised`).
-func tests(
-    _ name: String, _ dependencies: [String] = [], resources: [Resource] = [],
-    isOptimised: Bool = false
-) -> Target {
+func tests(_ name: String, _ dependencies: [String] = [], resources: [Resource] = []) -> Target {
     .testTarget(
         name: name, dependencies: (base + dependencies).map { .byName(name: $0) },
-        resources: resources,
-        swiftSettings: swiftSettings + (isOptimised ? [] : [.unsafeFlags(["-Onone"])]))
+        resources: resources, swiftSettings: swiftSettings)
 }
 
 let libraries: [Target] = [
@@ -196,9 +190,7 @@ let testTargets: [Target] = [
     tests("WireTests"),
     tests("OrderedStorageTests", ["Support"]),
     tests("TelemetryTests"),
-    tests(
-        "ConsensusTests", ["Consensus", "Support"], resources: [.copy("Scripts")], isOptimised: true
-    ),
+    tests("ConsensusTests", ["Consensus", "Support"], resources: [.copy("Scripts")]),
     tests("PlacementTests", ["Placement"]),
     tests(
         "CatalogTests", ["Catalog", "CatalogNames", "Placement"], resources: [.copy("Recordings")]),
