@@ -92,6 +92,31 @@ def continue_changed(browser, url, name, password, directory):
     ada.page.context.close()
 
 
+def continue_replacing(browser, url, name, password, directory):
+    """The upload of a new version was interrupted, and somebody drops the file again. It continues only if they still
+    want to replace the old one."""
+    files = sign_in(name, password)
+    path = f"{name}/draft.bin"
+    with open(f"{directory}/draft.bin", "rb") as original:
+        content = original.read()
+    files.send("PUT", f"content/{path}", b"old", status=201)
+    upload = files.send("POST", "uploads", {"path": path, "size": len(content)}, status=201)
+    files.send("PUT", f"uploads/{upload['id']}/chunks/1", content[:4 << 20])
+    for answer, chunks, stored in ("Keep both", {"1", "2", "3"}, b"old"), ("Replace", {"2", "3"}, content):
+        ada = Visitor(browser, url)
+        sent = set()
+        ada.page.on("request", lambda request: sent.update(CHUNK_URL.findall(request.url)))
+        ada.sign_in(name, password)
+        expect(ada.page.get_by_text("1 upload interrupted")).to_be_visible()
+        ada.upload(f"{directory}/draft.bin")
+        with ada.page.expect_response(lambda reply: CHUNK_URL.search(reply.url) and reply.json().get("file")):
+            ada.press(answer)
+        assert sent == chunks, (answer, sent)
+        assert files.send("GET", f"content/{path}") == stored, answer
+        ada.page.context.close()
+    assert files.send("GET", "uploads") == {"uploads": []}
+
+
 def outlive_node(browser, name, password, directory):
     """The node that the page came from dies in the middle of uploads, while a dialog is open. The page goes on at
     another one as it is, and everything arrives. Nobody has to sign in again, by any name of this machine."""

@@ -77,13 +77,14 @@ export class UploadPlan {
         const isExact = ({file, other}) => file.name === other.name;
         const exactFirst = [...this.taken].sort((a, b) => isExact(b) - isExact(a));
         return exactFirst.map(({file, place, other, origin}) => {
+            const upload = {file, folderID: place.id, origin, isAnswered: true};
             if (answer === "replace" && other.kind !== "folder" && !this.#claimed.has(other)) {
                 this.#claimed.add(other);
-                return {file, path: `${place.path}/${other.name}`, isNew: false, origin};
+                return {...upload, path: `${place.path}/${other.name}`, isNew: false};
             }
             const name = freeName(file.name, place.files);
             place.files.set(folded(name), other);
-            return {file, path: `${place.path}/${name}`, isNew: true, origin};
+            return {...upload, path: `${place.path}/${name}`, isNew: true};
         });
     }
 

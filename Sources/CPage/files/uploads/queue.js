@@ -76,12 +76,17 @@ export class UploadQueue extends EventTarget {
         return this.pace.secondsFor(this.#totalCost - this.#doneCost);
     }
 
-    /** @param files `{file, path, isNew, folderID, origin}`; `path` has the file's new name at its end */
+    /**
+     * @param files `{file, path, isNew, folderID, origin, isAnswered}`. `path` has the file's new name at its end.
+     * `isAnswered`: the person has chosen that name in a conflict, so an upload to another name must not continue.
+     */
     add(files) {
-        for (const {file, path, isNew, folderID, origin} of files) {
-            const known = this.#interrupted.find(upload => upload.folderID === folderID && fits(upload, file));
-            if (known) this.#begin(known, file);
-            else this.#begin(this.#enroll({path, name: path.split("/").at(-1), isNew, folderID, origin}), file);
+        for (const {file, path, isNew, folderID, origin, isAnswered} of files) {
+            const name = path.split("/").at(-1);
+            const known = this.#interrupted.find(upload =>
+                upload.folderID === folderID && fits(upload, file) && (!isAnswered || upload.name === name));
+            if (known) known.isNew = isNew;
+            this.#begin(known ?? this.#enroll({path, name, isNew, folderID, origin}), file);
         }
         this.#start();
     }
@@ -94,7 +99,7 @@ export class UploadQueue extends EventTarget {
             const sentBytes = Math.min(Number(size), received * Number(upload.chunk_size));
             this.#enroll({
                 name, folderID, serverID: id, size: Number(size), sentBytes, state: "interrupted",
-                modifiedAt: upload.modified_at, isUnchecked: true, place: upload.place,
+                modifiedAt: upload.modified_at, isUnchecked: true, isNew: true, place: upload.place,
                 // Only for a file whose folder was deleted.
                 path: `${folderID.split(":")[0]}/${name}`,
             });
@@ -344,7 +349,7 @@ export class UploadQueue extends EventTarget {
             if (serverID === null || !await hasChunksOf(file, serverID, signal)) {
                 // The old upload has reserved room that the new one may need.
                 await this.#discard(upload);
-                Object.assign(upload, {path: `${folderID}/${name}`, isNew: true});
+                upload.path = `${folderID}/${name}`;
                 if (serverID !== null) notify(`“${name}” has changed, so all of it is sent again`);
             }
             upload.isUnchecked = false;
