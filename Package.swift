@@ -131,7 +131,7 @@ let libraries: [Target] = [
         "DAVDoor",
         shellBase + [
             "DriveAccess", "Gateway", "ObjectAccess", "Catalog", "HTTPTransport", "HTTPSyntax",
-            "Documents", "Cryptography",
+            "Documents", "Cryptography", "CachePolicy",
         ]),
 
     module(

@@ -15,6 +15,7 @@ struct DAVRequest {
     let locks: Locks
     let mounts: Mounts
     let sentFiles: SentFiles
+    let listed: ListedChanges
     let links: LinkAddresses
     let people: PersonAuthenticator
     let signedIn: SignedInPerson
@@ -28,14 +29,15 @@ struct DAVRequest {
 
     init(
         _ exchange: DoorExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
-        _ sentFiles: SentFiles, _ links: LinkAddresses, _ people: PersonAuthenticator,
-        _ signedIn: SignedInPerson
+        _ sentFiles: SentFiles, _ listed: ListedChanges, _ links: LinkAddresses,
+        _ people: PersonAuthenticator, _ signedIn: SignedInPerson
     ) {
         self.exchange = exchange
         self.drives = drives
         self.locks = locks
         self.mounts = mounts
         self.sentFiles = sentFiles
+        self.listed = listed
         self.links = links
         self.people = people
         self.signedIn = signedIn

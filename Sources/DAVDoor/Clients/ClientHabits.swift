@@ -83,7 +83,35 @@ extension DAVRequest {
         self.hasConditions ? target.precondition : .none
     }
 
-    /// The same for a file that gets new bytes. Throws if they would replace what the client doesn't know.
+    /// The same for an item that is deleted. Throws if a sync client would delete a file that it hasn't seen as it is now.
+    ///
+    /// Folders have no such condition: the client itself changes them, when it first moves files out.
+    func precondition(forDeleting target: DAVTarget) throws(DAVProblem) -> ItemPrecondition {
+        guard ClientHabits(self.head).isDesktopSync, !self.hasConditions,
+            let place = target.place, !place.item.isFolder
+        else { return self.precondition(of: target) }
+        if self.listed.isUnseen(place, in: target.drive, by: self.signedIn.session.token) {
+            throw DAVProblem(
+                .preconditionFailed, "Somebody has changed the file meanwhile. Sync again")
+        }
+        return target.precondition
+    }
+
+    /// Throws if a sync client deletes something whose folder is missing. The item may have moved with the folder. After a 404
+    /// the client would forget the item, and never notice that the server still has it.
+    func checkFolder(ofDeleted target: DAVTarget) async throws(DAVProblem) {
+        let habits = ClientHabits(self.head)
+        guard habits.isDesktopSync, !target.path.names.isEmpty else { return }
+        let path = ItemPath(from: target.path.start, target.path.names.dropLast())
+        guard let folder = try await self.find(path, in: target.drive),
+            habits.means(folder.place, by: path)
+        else {
+            throw DAVProblem(
+                .preconditionFailed, "Somebody has moved or deleted the folder. Sync again")
+        }
+    }
+
+    /// What must hold of a file that gets new bytes. Throws if they would replace what the client doesn't know.
     ///
     /// - Parameter sums: of the new bytes.
     func precondition(

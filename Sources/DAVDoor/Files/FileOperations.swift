@@ -170,12 +170,15 @@ enum FileOperations {
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place,
             ClientHabits(request.head).mayDelete(place, by: target.path)
-        else { throw .notFound }
+        else {
+            try await request.checkFolder(ofDeleted: target)
+            throw .notFound
+        }
         try await request.check(target, .membership)
         if let mount = path.mount, path.isMount {
             return try await MountOperations.hide(mount, request)
         }
-        try await self.delete(target, if: request.precondition(of: target), request)
+        try await self.delete(target, if: request.precondition(forDeleting: target), request)
         await request.respond(.noContent)
     }
 

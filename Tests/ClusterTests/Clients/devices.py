@@ -317,10 +317,10 @@ def find_texts(trees):
 
 
 def restore(names):
-    """Brings back what was in something that somebody deleted while others wrote to it. The client deletes a folder even
-    if it has found a new file in it."""
+    """Brings back folders that somebody deleted while others wrote to them. The client deletes a folder even if it
+    has found a new file in a subfolder."""
     for item in dora.send("GET", "trash?limit=1000")["files"]:
-        if folded(item["name"]) in names:
+        if item["kind"] == "folder" and folded(item["name"]) in names:
             Editor.clock += 1
             dora.send("POST", f"trash/{item['id']}/restore", {"name": f"restored {Editor.clock}"}, status=None)
 

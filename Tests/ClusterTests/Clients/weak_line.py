@@ -13,6 +13,7 @@ class WeakLine:
         self.left_bytes = limit_bytes
         self.is_cut = False
         self.sockets = []
+        self.traps = {}
         self.listener = socket.create_server(("127.0.0.1", 0))
         # What the system keeps for the server counts as sent for the client. Large buffers would take whole chunks.
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
@@ -34,6 +35,10 @@ class WeakLine:
             self.left_bytes = limit_bytes
             self.state.notify_all()
 
+    def before(self, start, action):
+        """Holds back the next request that begins with these bytes, until an action is done."""
+        self.traps[start] = action
+
     def accept(self):
         while True:
             client, _ = self.listener.accept()
@@ -51,6 +56,8 @@ class WeakLine:
         try:
             while some := source.recv(1 << 16):
                 with self.state:
+                    for start in [start for start in self.traps if some.startswith(start)]:
+                        self.traps.pop(start)()
                     # Small requests always pass.
                     while counts and len(some) > 1 << 13 and self.left_bytes <= 0 and not self.is_cut:
                         self.state.wait()
