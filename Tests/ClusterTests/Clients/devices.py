@@ -279,8 +279,12 @@ def settle():
 
 
 def compare(device, there):
-    """The folder of a device has what the server has, and nothing else but the client's conflict copies."""
-    here = {path: content for path, content in device.contents().items() if CONFLICT not in path}
+    """The folder of a device has what the server has, and nothing else but the client's conflict copies. The client
+    keeps a folder for such a copy when the server no longer has the folder."""
+    contents = device.contents()
+    kept = {str(folder) for path in contents if CONFLICT in path for folder in pathlib.PurePath(path).parents}
+    here = {path: content for path, content in contents.items()
+            if CONFLICT not in path and (path in there or path not in kept)}
     only_there, only_here = sorted(there.keys() - here.keys()), sorted(here.keys() - there.keys())
     others = sorted(path for path in here.keys() & there.keys() if here[path] != there[path])
     assert not (only_there or only_here or others), (
@@ -295,7 +299,8 @@ def shared_part(there):
 
 def remind(there):
     """The client forgets that it wanted to delete a file if the server dies just then, and the file's folder was
-    renamed before. It looks again when something changes beside the file. Returns how many files it had forgotten."""
+    renamed before. It also forgets new files in a folder whose move it has undone. It looks again when something
+    changes beside the file. Returns how many files it had forgotten."""
     forgotten = set()
     for device in devices:
         expected = there if device.person == dora_name else shared_part(there)
@@ -343,6 +348,7 @@ def run_round(number):
 
     paths = [path for path, content in tree().items()
              if content is not None and os.path.basename(path) != ANCHOR]
+    undone_moves = sum(device.undone_moves for device in devices)
     gone = set()  # Names of what is no longer where it was. The client deletes it at the server, or moves it.
     for editor in editors:
         before = editor.device.paths()
@@ -385,12 +391,14 @@ def run_round(number):
     else:
         restored = 0
     assert not lost, "lost:\n" + "\n".join(f"{text}: {'; '.join(texts.history[text])}" for text in lost)
-    if options.kill and is_race and remind(there):
+    may_forget = options.kill and is_race or sum(device.undone_moves for device in devices) > undone_moves
+    forgotten = remind(there) if may_forget else 0
+    if forgotten:
         settle()
         there = tree()
     for device in devices:
         compare(device, there if device.person == dora_name else shared_part(there))
-    return len(there), restored
+    return len(there), restored, forgotten
 
 
 def is_shared():
@@ -438,9 +446,9 @@ settle()
 try:
     for number in range(options.rounds):
         start = time.monotonic()
-        items, restored = run_round(number)
+        items, restored, forgotten = run_round(number)
         print(f"round {number}: {items} items, {len(texts.history)} texts, {restored} from the trash, "
-              f"{time.monotonic() - start:.1f} s", file=sys.stderr, flush=True)
+              f"{forgotten} forgotten, {time.monotonic() - start:.1f} s", file=sys.stderr, flush=True)
     end_right()
 except BaseException:
     print(f"seed {options.seed}, round {number}; the folders and logs are in {work}", file=sys.stderr)
