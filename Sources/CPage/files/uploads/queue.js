@@ -85,7 +85,7 @@ export class UploadQueue extends EventTarget {
             const name = path.split("/").at(-1);
             const known = this.#interrupted.find(upload =>
                 upload.folderID === folderID && fits(upload, file) && (!isAnswered || upload.name === name));
-            if (known) known.isNew = isNew;
+            if (known) Object.assign(known, {path, isNew});
             this.#begin(known ?? this.#enroll({path, name, isNew, folderID, origin}), file);
         }
         this.#start();
