@@ -139,7 +139,9 @@ class Editor:
         if files:
             path = chance.choice(files)
             new = self.place(chance, [], NAMES)
-            self.go(path, os.path.join(os.path.dirname(path), f"{chance.randrange(100)} {os.path.basename(new)}"[:200]))
+            new = os.path.join(os.path.dirname(path), f"{chance.randrange(100)} {os.path.basename(new)}"[:200])
+            if not (self.device.folder / new).exists():
+                self.go(path, new)
 
     def move(self, chance, files, folders):
         if files:
@@ -299,8 +301,7 @@ def shared_part(there):
 
 def remind(there):
     """The client forgets that it wanted to delete a file if the server dies just then, and the file's folder was
-    renamed before. It also forgets new files in a folder whose move it has undone. It looks again when something
-    changes beside the file. Returns how many files it had forgotten."""
+    renamed before. It looks again when something changes beside the file. Returns how many files it had forgotten."""
     forgotten = set()
     for device in devices:
         expected = there if device.person == dora_name else shared_part(there)
@@ -348,7 +349,6 @@ def run_round(number):
 
     paths = [path for path, content in tree().items()
              if content is not None and os.path.basename(path) != ANCHOR]
-    undone_moves = sum(device.undone_moves for device in devices)
     gone = set()  # Names of what is no longer where it was. The client deletes it at the server, or moves it.
     for editor in editors:
         before = editor.device.paths()
@@ -391,8 +391,7 @@ def run_round(number):
     else:
         restored = 0
     assert not lost, "lost:\n" + "\n".join(f"{text}: {'; '.join(texts.history[text])}" for text in lost)
-    may_forget = options.kill and is_race or sum(device.undone_moves for device in devices) > undone_moves
-    forgotten = remind(there) if may_forget else 0
+    forgotten = remind(there) if options.kill and is_race else 0
     if forgotten:
         settle()
         there = tree()

@@ -28,7 +28,6 @@ class Device:
         self.log = work / f"{name}.log"
         self.home = work / f"{name}.home"
         self.home.mkdir()
-        self.undone_moves = 0  # The client moves an item back when the server refuses its move.
 
     def start(self, **more):
         """Starts the client, which ends when there is nothing left to do."""
@@ -53,13 +52,11 @@ class Device:
 
     def finish(self, client, seconds=120):
         try:
-            status = client.wait(seconds)
+            return client.wait(seconds) == 0
         except subprocess.TimeoutExpired:
             client.kill()
             client.wait()
             raise AssertionError(f"the client of {self.name} does not end: {self.said()[-2000:]}") from None
-        self.undone_moves += self.said().count("and successfully restored it")
-        return status == 0
 
     def said(self):
         """What the client has said in its last run."""
