@@ -39,7 +39,7 @@ package struct DAVDoor: Sendable {
     private let locks: Locks
     private let mounts: Mounts
     private let sentFiles: SentFiles
-    private let listed = ListedChanges()
+    private let seen = SeenItems()
     private let links: LinkAddresses
     private let logins: LoginOperations
     private let unknown: UnknownCalls
@@ -89,7 +89,7 @@ package struct DAVDoor: Sendable {
             }
             let signedIn = try await self.person(asking: exchange)
             let request = DAVRequest(
-                exchange, self.drives, self.locks, self.mounts, self.sentFiles, self.listed,
+                exchange, self.drives, self.locks, self.mounts, self.sentFiles, self.seen,
                 self.links, self.people, signedIn)
             if try await ClientCalls.answer(request, self.unknown) { return }
             if try await PreviewCalls.answer(request) { return }

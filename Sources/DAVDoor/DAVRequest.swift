@@ -15,7 +15,7 @@ struct DAVRequest {
     let locks: Locks
     let mounts: Mounts
     let sentFiles: SentFiles
-    let listed: ListedChanges
+    let seen: SeenItems
     let links: LinkAddresses
     let people: PersonAuthenticator
     let signedIn: SignedInPerson
@@ -29,7 +29,7 @@ struct DAVRequest {
 
     init(
         _ exchange: DoorExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
-        _ sentFiles: SentFiles, _ listed: ListedChanges, _ links: LinkAddresses,
+        _ sentFiles: SentFiles, _ seen: SeenItems, _ links: LinkAddresses,
         _ people: PersonAuthenticator, _ signedIn: SignedInPerson
     ) {
         self.exchange = exchange
@@ -37,7 +37,7 @@ struct DAVRequest {
         self.locks = locks
         self.mounts = mounts
         self.sentFiles = sentFiles
-        self.listed = listed
+        self.seen = seen
         self.links = links
         self.people = people
         self.signedIn = signedIn

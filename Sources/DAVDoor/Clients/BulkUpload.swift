@@ -130,6 +130,9 @@ struct BulkUpload {
         }
         var answers: [JSONValue.Member] = []
         for (place, file) in files.enumerated() {
+            if case .success(let stored) = results[place] {
+                self.request.noteCopy(of: stored, in: file.upload.drive)
+            }
             let answer =
                 switch results[place] {
                 case .success(let stored): self.describe(stored, file)

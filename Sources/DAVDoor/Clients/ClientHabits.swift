@@ -74,27 +74,13 @@ struct ClientHabits {
 }
 
 extension DAVRequest {
-    private var hasConditions: Bool {
+    var hasConditions: Bool {
         Conditions(self.head.fields)?.isEmpty == false || self.head.fields.contains("if")
     }
 
     /// What must hold of an item when the request is carried out.
     func precondition(of target: DAVTarget) -> ItemPrecondition {
         self.hasConditions ? target.precondition : .none
-    }
-
-    /// The same for an item that is deleted. Throws if a sync client would delete a file that it hasn't seen as it is now.
-    ///
-    /// Folders have no such condition: the client itself changes them, when it first moves files out.
-    func precondition(forDeleting target: DAVTarget) throws(DAVProblem) -> ItemPrecondition {
-        guard ClientHabits(self.head).isDesktopSync, !self.hasConditions,
-            let place = target.place, !place.item.isFolder
-        else { return self.precondition(of: target) }
-        if self.listed.isUnseen(place, in: target.drive, by: self.signedIn.session.token) {
-            throw DAVProblem(
-                .preconditionFailed, "Somebody has changed the file meanwhile. Sync again")
-        }
-        return target.precondition
     }
 
     /// Throws if a sync client deletes something whose folder is missing. The item may have moved with the folder. After a 404

@@ -31,6 +31,9 @@ enum FileOperations {
                 found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
                 modified: habits.time(found.item.modified))
         }
+        if request.head.method == .get, request.exchange.cause == nil {
+            request.noteCopy(of: found.place, in: drive)
+        }
     }
 
     // MARK: Writing
@@ -134,6 +137,7 @@ enum FileOperations {
     static func respond(
         _ place: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
     ) async {
+        request.noteCopy(of: place, in: drive)
         let hasTime = request.head.fields.contains("x-oc-mtime")
         await request.respond(
             isNew ? .created : .noContent,
@@ -178,7 +182,11 @@ enum FileOperations {
         if let mount = path.mount, path.isMount {
             return try await MountOperations.hide(mount, request)
         }
-        try await self.delete(target, if: request.precondition(forDeleting: target), request)
+        if let deletion = SyncDeletion(of: target, request) {
+            try await deletion.run()
+        } else {
+            try await self.delete(target, if: request.precondition(of: target), request)
+        }
         await request.respond(.noContent)
     }
 

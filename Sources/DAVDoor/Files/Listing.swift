@@ -113,7 +113,7 @@ struct Listing {
         let isOpen = place.item.isFolder && !self.href.hasSuffix("/")
         self.describe(place.item, in: place, at: isOpen ? self.href + "/" : self.href, &answer)
         guard self.hasChildren else { return }
-        self.noteChange(of: place)
+        self.noteListing(of: place)
         for found in self.mounts.present {
             let (mount, item) = (found.mount, found.place.item)
             var listing = Listing(
@@ -127,13 +127,14 @@ struct Listing {
                     in: mount.item.drive, self.request)
             }
             listing.describe(item, in: found.place, at: listing.href, &answer)
-            listing.noteChange(of: found.place)
+            listing.noteListing(of: found.place)
         }
     }
 
-    private func noteChange(of place: LocatedItem) {
-        guard self.habits.isDesktopSync else { return }
-        self.request.listed.note(place, in: self.drive, for: self.request.signedIn.session.token)
+    private func noteListing(of place: LocatedItem) {
+        // The client's dialogs list folders too, without tags.
+        guard self.wanted.hasTags, let device = self.request.device(in: self.drive) else { return }
+        self.request.seen.noteListing(of: SeenItems.State(place.item), by: device)
     }
 
     private func path(of item: Item, named name: ItemName) -> String {

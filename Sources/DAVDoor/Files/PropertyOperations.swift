@@ -63,6 +63,14 @@ enum PropertyOperations {
             return .named(names.filter { $0 != name })
         }
 
+        var hasTags: Bool {
+            switch self {
+            case .named(let names): names.contains(.dav("getetag"))
+            case .all: true
+            case .names: false
+            }
+        }
+
         var needsRoom: Bool {
             switch self {
             case .named(let names), .all(let names):

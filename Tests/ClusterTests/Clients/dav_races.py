@@ -1,4 +1,6 @@
-"""A sync client has decided to delete a file, and somebody else is faster. For `webdav.py`."""
+"""A sync client has decided to delete a file or folder, and somebody else is faster. For `webdav.py`."""
+
+import shutil
 
 from dav_client import work
 from files_client import edges, operate, sign_in, wait
@@ -26,9 +28,27 @@ class Race:
     def file(self, path):
         return "files/" + self.owner.send("GET", f"files?path={self.name}/{path}")["id"]
 
-    def delete(self, path, meanwhile):
-        """Deletes a file on the device. Something happens while the client's request is on its way."""
-        (self.device.folder / path).unlink()
+    def put(self, path, text=b"old"):
+        self.owner.send("PUT", f"content/{self.name}/{path}?parents=true", text, status=None)
+
+    def fill(self, folder):
+        """Gives the device a folder with files at three levels."""
+        for path in "top", "a/middle", "a/b/bottom", "side/file":
+            self.put(f"{folder}/{path}")
+        assert self.device.sync()
+
+    def expect(self, folder, *files):
+        """Device and server have these files in the folder, and no others."""
+        here = [path for path, content in self.device.contents().items()
+                if content is not None and path.startswith(folder + "/")]
+        assert here == [f"{folder}/{path}" for path in files], self.device.paths()
+        found = self.owner.send("GET", f"files?path={self.name}/{folder}", status=200 if files else 404)
+        assert not files or found["files"] == len(files), found
+
+    def delete(self, path, meanwhile=lambda: None):
+        """Deletes something on the device. Something happens while the client's request is on its way."""
+        place = self.device.folder / path
+        shutil.rmtree(place) if place.is_dir() else place.unlink()
         self.line.before(b"DELETE ", meanwhile)
         self.device.sync()
         assert self.device.sync(), self.device.said()[-2000:]
@@ -51,8 +71,49 @@ def deletion_follows(race):
     race.owner.send("GET", f"content/{race.name}/plans/c/b/other", status=404)
 
 
+def new_files_stay(race):
+    """The client overlooks a new file two levels down, and can't know one that comes after its listing."""
+    race.fill("plans/1")
+    race.put("plans/1/a/b/early", b"new")
+    race.delete("plans/1", lambda: race.put("plans/1/side/late", b"new"))
+    race.expect("plans/1", "a/b/early", "side/late")
+    race.delete("plans/1")
+    race.expect("plans/1")
+
+
+def moved_folder_stays(race):
+    """The device has these files, but the person has deleted a folder without them."""
+    race.fill("plans/2")
+    race.fill("plans/moved")
+    race.owner.send("PATCH", race.file("plans/moved/a"), {"parent_id": race.file("plans/2/a/b").removeprefix("files/")})
+    race.delete("plans/2")
+    race.expect("plans/2", "a/b/a/b/bottom", "a/b/a/middle")
+
+
+def folder_returns(race):
+    """The device has seen none of the files that are left, so the deletion changes nothing at the server."""
+    race.put("plans/3/a/b/only")
+    assert race.device.sync()
+    race.put("plans/3/a/b/only", b"new")
+    race.delete("plans/3")
+    race.expect("plans/3", "a/b/only")
+
+
+def own_changes_go(race):
+    """The client lists folders that it has changed itself in the run before. The trash gets one entry."""
+    race.fill("plans/4")
+    (race.device.folder / "plans/4/a/b/sent").write_text("sent")
+    (race.device.folder / "plans/4/side").rename(race.device.folder / "plans/4/a/side")
+    assert race.device.sync()
+    (race.device.folder / "plans/4/a/middle").rename(race.device.folder / "plans/saved")
+    race.delete("plans/4")
+    race.expect("plans/4")
+    last = race.owner.send("GET", "trash")["files"][0]
+    assert (last["name"], last["files"]) == ("4", 4), last
+
+
 def check():
     for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
         race = Race(f"racing-{name}", client, is_shared)
-        edit_wins(race)
-        deletion_follows(race)
+        for story in edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go:
+            story(race)

@@ -322,15 +322,6 @@ def find_texts(trees):
     return texts.history.keys() - texts.ended - found
 
 
-def restore(names):
-    """Brings back folders that somebody deleted while others wrote to them. The client deletes a folder even if it
-    has found a new file in a subfolder."""
-    for item in dora.send("GET", "trash?limit=1000")["files"]:
-        if item["kind"] == "folder" and folded(item["name"]) in names:
-            Editor.clock += 1
-            dora.send("POST", f"trash/{item['id']}/restore", {"name": f"restored {Editor.clock}"}, status=None)
-
-
 def kill_one(chance):
     """Kills a node and starts it again."""
     node = str(chance.randrange(len(edges)) + 1)
@@ -349,14 +340,11 @@ def run_round(number):
 
     paths = [path for path, content in tree().items()
              if content is not None and os.path.basename(path) != ANCHOR]
-    gone = set()  # Names of what is no longer where it was. The client deletes it at the server, or moves it.
     for editor in editors:
-        before = editor.device.paths()
         own = chance(editor.device.name)
         editor.resolve_conflicts(own)
         for _ in range(own.randrange(2, 8)):
             editor.edit(own)
-        gone |= {folded(os.path.basename(path)) for path in set(before) - set(editor.device.paths())}
 
     def write(door):
         own = chance(door.name)
@@ -382,14 +370,6 @@ def run_round(number):
         settle()
         there = tree()
     lost = find_texts([there])
-    if lost:
-        restore(gone)
-        settle()
-        there = tree()
-        still_lost = find_texts([there])
-        restored, lost = len(lost - still_lost), still_lost
-    else:
-        restored = 0
     assert not lost, "lost:\n" + "\n".join(f"{text}: {'; '.join(texts.history[text])}" for text in lost)
     forgotten = remind(there) if options.kill and is_race else 0
     if forgotten:
@@ -397,7 +377,7 @@ def run_round(number):
         there = tree()
     for device in devices:
         compare(device, there if device.person == dora_name else shared_part(there))
-    return len(there), restored, forgotten
+    return len(there), forgotten
 
 
 def is_shared():
@@ -445,9 +425,9 @@ settle()
 try:
     for number in range(options.rounds):
         start = time.monotonic()
-        items, restored, forgotten = run_round(number)
-        print(f"round {number}: {items} items, {len(texts.history)} texts, {restored} from the trash, "
-              f"{forgotten} forgotten, {time.monotonic() - start:.1f} s", file=sys.stderr, flush=True)
+        items, forgotten = run_round(number)
+        print(f"round {number}: {items} items, {len(texts.history)} texts, {forgotten} forgotten, "
+              f"{time.monotonic() - start:.1f} s", file=sys.stderr, flush=True)
     end_right()
 except BaseException:
     print(f"seed {options.seed}, round {number}; the folders and logs are in {work}", file=sys.stderr)

@@ -1,0 +1,182 @@
+import CachePolicy
+import Catalog
+import Primitives
+import Synchronization
+
+/// What each device has seen of a drive, as far as this edge can tell from the requests of its sync client.
+///
+/// A sync client works in runs. It lists its top folder, and below it each folder whose tag differs from the one in its
+/// journal. Then it transfers files, and deletes without a condition. This table supplies the condition:
+///
+/// - The device has all of a folder that the client did not list in this run, as it was when the run began.
+/// - The device has the files that the client fetched or sent, and the folders above them.
+/// - The client compares the item that it deletes, and the items directly in it. It overlooks changes further down.
+///
+/// The table is a cache. An item whose entry is lost counts as unseen.
+package final class SeenItems: Sendable {
+    /// A sync client in one drive.
+    package struct Device: Hashable, Sendable {
+        private let hash: UInt64
+
+        /// - Parameter name: tells the client from all others.
+        package init(named name: some Sequence<UInt8>, in drive: BucketName) {
+            self.hash = StableHash.of(Array(drive.text.utf8) + [0] + name)
+        }
+    }
+
+    /// An item at one moment. See `Item` for the members.
+    package struct State: Equatable, Sendable {
+        package let number: ItemNumber
+        package let revision: VersionID
+        package let change: VersionID
+        package let isFolder: Bool
+
+        package init(_ number: ItemNumber, revision: VersionID, change: VersionID, isFolder: Bool) {
+            self.number = number
+            self.revision = revision
+            self.change = change
+            self.isFolder = isFolder
+        }
+    }
+
+    /// What a device has seen of an item.
+    package enum Verdict: Equatable, Sendable {
+        case unseen
+        /// The item, and everything below it.
+        case seen
+        /// The folder itself. Each item in it needs a verdict of its own, from this evidence.
+        case folderSeen(Evidence)
+    }
+
+    /// What follows for an item from the folders above it.
+    package struct Evidence: Equatable, Sendable {
+        fileprivate let device: Device
+        /// The listing that began the run.
+        fileprivate let run: Listing
+        /// The device has everything below the item's folder up to this change.
+        fileprivate var complete = VersionID(rawValue: 0)
+        /// The client has compared the item with its own copy up to this change.
+        fileprivate var compared: VersionID
+        fileprivate var isBelowTarget = false
+    }
+
+    fileprivate struct Listing: Equatable, Sendable {
+        /// Later listings have greater numbers.
+        let order: UInt64
+        let folder: State
+    }
+
+    /// The device's copy of an item.
+    private struct Copy: Sendable {
+        var revision = VersionID(rawValue: 0)
+        /// Of a folder: the copy has everything up to this change.
+        var complete = VersionID(rawValue: 0)
+    }
+
+    private struct Key: Hashable, Sendable {
+        let device: Device
+        let item: ItemNumber
+    }
+
+    /// There are two caches, so that the transfers of a run can't evict its listings.
+    private struct Tables {
+        var listings = SieveCache<Key, Listing>(capacityBytes: 4 << 20)
+        var copies = SieveCache<Key, Copy>(capacityBytes: 8 << 20)
+        var listingCount: UInt64 = 0
+
+        /// The last listing of the topmost folder that has one.
+        mutating func run(of device: Device, in lineage: [ItemNumber]) -> Listing? {
+            for item in lineage {
+                if let top = self.listings.value(for: Key(device: device, item: item)) {
+                    return top
+                }
+            }
+            return nil
+        }
+
+        mutating func listing(of key: Key, in run: Listing) -> Listing? {
+            self.listings.value(for: key).flatMap { $0.order >= run.order ? $0 : nil }
+        }
+    }
+
+    /// An estimate, for the limits of the caches.
+    private static let entryBytes = 128
+
+    private let tables = Mutex(Tables())
+
+    package init() {}
+
+    /// Notes that a client has listed a folder.
+    package func noteListing(of folder: State, by device: Device) {
+        self.tables.withLock { tables in
+            tables.listingCount += 1
+            tables.listings.insert(
+                Listing(order: tables.listingCount, folder: folder),
+                for: Key(device: device, item: folder.number), sizeBytes: Self.entryBytes)
+        }
+    }
+
+    /// Notes that a client has fetched, sent or moved an item. It has finished its listings by then.
+    ///
+    /// - Parameter lineage: the folders above the item from the top down, and the item.
+    package func noteCopy(of item: State, at lineage: [ItemNumber], on device: Device) {
+        self.tables.withLock { tables in
+            let run = tables.run(of: device, in: lineage)
+            for number in lineage {
+                let key = Key(device: device, item: number)
+                var copy = tables.copies.peek(key) ?? Copy()
+                if number == item.number { copy.revision = max(copy.revision, item.revision) }
+                if let run, number != item.number || item.isFolder {
+                    if let listing = tables.listing(of: key, in: run) {
+                        copy.revision = max(copy.revision, listing.folder.revision)
+                    } else {
+                        copy.complete = max(copy.complete, run.folder.change)
+                    }
+                }
+                tables.copies.insert(copy, for: key, sizeBytes: Self.entryBytes)
+            }
+        }
+    }
+
+    /// What a device has seen of the item that it deletes. Nil if this edge has listed no folder above it for the device.
+    ///
+    /// - Parameter lineage: the folders above the item from the top down, and the item.
+    package func verdict(on item: State, at lineage: [ItemNumber], for device: Device) -> Verdict? {
+        let evidence = self.tables.withLock { (tables) -> Evidence? in
+            guard let run = tables.run(of: device, in: lineage) else { return nil }
+            let changes = lineage.compactMap {
+                tables.listings.peek(Key(device: device, item: $0))?.folder.change
+            }
+            return Evidence(device: device, run: run, compared: changes.max() ?? run.folder.change)
+        }
+        return evidence.map { self.verdict(on: item, from: $0) }
+    }
+
+    /// The same for an item in a folder that the device has seen.
+    package func verdict(on item: State, from evidence: Evidence) -> Verdict {
+        let key = Key(device: evidence.device, item: item.number)
+        let (listing, copy) = self.tables.withLock {
+            ($0.listing(of: key, in: evidence.run), $0.copies.value(for: key) ?? Copy())
+        }
+        var complete = evidence.complete
+        if item.isFolder, listing == nil { complete = max(complete, evidence.run.folder.change) }
+        // A folder that has moved here since may bring old files that the device has never had.
+        complete = item.revision <= complete ? max(complete, copy.complete) : copy.complete
+        guard item.revision <= max(complete, copy.revision, evidence.compared) else {
+            return .unseen
+        }
+        guard item.isFolder, item.change > complete else { return .seen }
+        let compared = evidence.isBelowTarget ? nil : listing?.folder.change
+        return .folderSeen(
+            Evidence(
+                device: evidence.device, run: evidence.run, complete: complete,
+                compared: compared ?? VersionID(rawValue: 0), isBelowTarget: true))
+    }
+}
+
+extension SeenItems.State {
+    init(_ item: Item) {
+        self.init(
+            item.number, revision: item.revision, change: item.change, isFolder: item.isFolder)
+    }
+}
