@@ -191,6 +191,7 @@ package struct DAVDoor: Sendable {
     }
 
     private func refuse(_ problem: DAVProblem, _ exchange: DoorExchange) async {
+        let problem = ClientHabits(exchange.head).adapt(problem, of: exchange.head)
         if problem.status == .unauthorized {
             exchange.extendFields {
                 $0.addChecked("WWW-Authenticate", "Basic realm=\"holdfast\", charset=\"UTF-8\"")

@@ -75,7 +75,7 @@ package struct DAVProblem: Error, Equatable {
         .conflict, "The folder that this should be in does not exist. Make it first")
     static let failed = DAVProblem(.preconditionFailed, "A condition of the request does not hold")
     static let locked = DAVProblem(
-        Status(423), "Somebody has locked this. Try again when they have finished",
+        .locked, "Somebody has locked this. Try again when they have finished",
         condition: "lock-token-submitted")
     static func malformed(_ message: String) -> DAVProblem { DAVProblem(.badRequest, message) }
 

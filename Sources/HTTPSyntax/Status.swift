@@ -1,4 +1,4 @@
-/// A status code (RFC 9110 §15) with the phrase that goes with it.
+/// A status code (RFC 9110 §15, RFC 4918 §11) with the phrase that goes with it.
 package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
     /// 100...999
     package let rawValue: UInt16
@@ -13,6 +13,7 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let accepted = Status(202)
     package static let noContent = Status(204)
     package static let partialContent = Status(206)
+    package static let multiStatus = Status(207)
     package static let movedPermanently = Status(301)
     package static let found = Status(302)
     package static let seeOther = Status(303)
@@ -32,6 +33,8 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package static let targetTooLong = Status(414)
     package static let unsupportedMediaType = Status(415)
     package static let rangeNotSatisfiable = Status(416)
+    package static let locked = Status(423)
+    package static let failedDependency = Status(424)
     package static let tooManyRequests = Status(429)
     package static let headTooLarge = Status(431)
     package static let internalError = Status(500)
@@ -56,11 +59,13 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
     package var phrase: StaticString {
         switch self.rawValue {
         case 100: "Continue"
+        case 101: "Switching Protocols"
         case 200: "OK"
         case 201: "Created"
         case 202: "Accepted"
         case 204: "No Content"
         case 206: "Partial Content"
+        case 207: "Multi-Status"
         case 301: "Moved Permanently"
         case 302: "Found"
         case 303: "See Other"
@@ -83,6 +88,8 @@ package struct Status: RawRepresentable, Hashable, Sendable, CustomStringConvert
         case 416: "Range Not Satisfiable"
         case 417: "Expectation Failed"
         case 422: "Unprocessable Content"
+        case 423: "Locked"
+        case 424: "Failed Dependency"
         case 429: "Too Many Requests"
         case 431: "Request Header Fields Too Large"
         case 500: "Internal Server Error"

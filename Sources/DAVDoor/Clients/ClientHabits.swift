@@ -56,6 +56,20 @@ struct ClientHabits {
             milliseconds: min(max(time.milliseconds, 1_000), Int64(UInt32.max - 1) * 1_000))
     }
 
+    /// The refusal to send for a request. If the listing of a folder fails with a status above 402, a sync client skips the
+    /// folder, but records the tags above it. It never lists the folder again then. After a 400 it repeats the whole run.
+    func adapt(_ problem: DAVProblem, of head: RequestHead) -> DAVProblem {
+        let isTemporary =
+            problem.status == .preconditionFailed || problem.status == .tooManyRequests
+            || problem.status.rawValue >= 500
+        guard self.isDesktopSync, isTemporary, head.method == Method("PROPFIND"),
+            head.fields.text("depth") == "1"
+        else { return problem }
+        return DAVProblem(
+            Refusal(.ofProtocol, status: .badRequest, problem.message, cause: problem.refusal.cause)
+        )
+    }
+
     /// Throws if a file is in the way whose name differs only in letters, and the program takes both for different files.
     func checkTwin(at target: DAVTarget) throws(DAVProblem) {
         guard !self.foldsNames, let asked = target.path.names.last, let present = target.item?.name
@@ -67,7 +81,7 @@ struct ClientHabits {
         guard !isSame else { return }
         // After any other status these clients put off deleting folders, until the person has renamed the file.
         throw DAVProblem(
-            self.isDesktopSync ? DAVProblem.locked.status : .conflict,
+            self.isDesktopSync ? .locked : .conflict,
             "The folder has \(present) already, which differs only in upper and lower case or in "
                 + "the form of a letter. Give this one another name")
     }
@@ -83,13 +97,13 @@ extension DAVRequest {
         self.hasConditions ? target.precondition : .none
     }
 
-    /// Throws if a sync client deletes something whose folder is missing. The item may have moved with the folder. After a 404
-    /// the client would forget the item, and never notice that the server still has it.
-    func checkFolder(ofDeleted target: DAVTarget) async throws(DAVProblem) {
+    /// Throws if a sync client lists or deletes something whose folder is missing. The item may have moved with the folder.
+    /// After a 404 the client would forget the item, and never notice that the server still has it.
+    func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws(DAVProblem) {
         let habits = ClientHabits(self.head)
-        guard habits.isDesktopSync, !target.path.names.isEmpty else { return }
-        let path = ItemPath(from: target.path.start, target.path.names.dropLast())
-        guard let folder = try await self.find(path, in: target.drive),
+        guard habits.isDesktopSync, !item.names.isEmpty else { return }
+        let path = ItemPath(from: item.start, item.names.dropLast())
+        guard let folder = try await self.find(path, in: drive),
             habits.means(folder.place, by: path)
         else {
             throw DAVProblem(

@@ -107,7 +107,7 @@ struct UploadFolders {
             answer.add("\(href)/\(chunk.name)", [(.ok, properties)])
         }
         answer.end()
-        await self.request.respond(MultiStatus.status, body: answer.text)
+        await self.request.respond(.multiStatus, body: answer.text)
     }
 
     private func cancel(_ folder: Folder) async throws(DAVProblem) {

@@ -3,9 +3,6 @@ import HTTPSyntax
 
 /// Writes what a request found out about several items (RFC 4918 §13), piece by piece.
 struct MultiStatus {
-    static let status = Status(207)
-    /// For what would have worked, but for another part of the same request.
-    static let failedDependency = Status(424)
     /// Some clients read nothing else.
     static let contentType = "application/xml; charset=utf-8"
 
@@ -31,14 +28,9 @@ struct MultiStatus {
         for (_, group) in groups where !hasSome || !group.properties.isEmpty {
             self.text +=
                 "<d:propstat><d:prop>\(group.properties.joined())</d:prop>"
-                + "<d:status>HTTP/1.1 \(Self.text(group.status))</d:status></d:propstat>"
+                + "<d:status>HTTP/1.1 \(group.status)</d:status></d:propstat>"
         }
         self.text += "</d:response>"
-    }
-
-    /// With the phrase of a status that only WebDAV has (RFC 4918 §11).
-    private static func text(_ status: Status) -> String {
-        status == Self.failedDependency ? "424 Failed Dependency" : "\(status)"
     }
 
     /// A property that a client has made. Some clients know the namespaces of sync clients only by their usual prefixes.

@@ -44,7 +44,7 @@ enum CollectingFolders {
             self.describe(share, at: path.base + "/", wanted, in: &answer)
         }
         answer.end()
-        await request.respond(MultiStatus.status, body: answer.text)
+        await request.respond(.multiStatus, body: answer.text)
         return true
     }
 

@@ -33,7 +33,7 @@ enum DriveList {
             }
         }
         answer.end()
-        await request.respond(MultiStatus.status, body: answer.text)
+        await request.respond(.multiStatus, body: answer.text)
     }
 
     private struct Listed {

@@ -175,7 +175,7 @@ enum FileOperations {
         guard let place = target.place,
             ClientHabits(request.head).mayDelete(place, by: target.path)
         else {
-            try await request.checkFolder(ofDeleted: target)
+            try await request.checkFolder(ofMissing: target.path, in: target.drive)
             throw .notFound
         }
         try await request.check(target, .membership)

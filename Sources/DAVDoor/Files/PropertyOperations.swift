@@ -102,15 +102,15 @@ enum PropertyOperations {
         if wanted.needsRoom { listing.roomBytes = try await self.room(in: drive, request) }
         let first: ArraySlice<UInt8>
         do throws(DAVProblem) { first = try await listing.next() ?? [] } catch {
-            guard error.status == .notFound,
-                try await CollectingFolders.answer(request, path, wanted)
-            else { throw error }
-            return
+            guard error.status == .notFound else { throw error }
+            if try await CollectingFolders.answer(request, path, wanted) { return }
+            if depth == .children { try await request.checkFolder(ofMissing: item, in: drive) }
+            throw error
         }
         guard !listing.isAtEnd else {
             var fields = request.exchange.makeFields()
             fields.addChecked("Content-Type", MultiStatus.contentType)
-            return await request.exchange.respond(MultiStatus.status, fields, body: Array(first))
+            return await request.exchange.respond(.multiStatus, fields, body: Array(first))
         }
         try await self.stream(first, listing, request)
     }
@@ -125,7 +125,7 @@ enum PropertyOperations {
         fields.addChecked("Content-Type", MultiStatus.contentType)
         let begun = fields
         try await solving { () throws(Refusal) in
-            try await request.exchange.stream(MultiStatus.status, begun, lengthBytes: nil) {
+            try await request.exchange.stream(.multiStatus, begun, lengthBytes: nil) {
                 () async throws(Refusal) -> ArraySlice<UInt8>? in
                 if let bytes = first.take() { return bytes }
                 do throws(DAVProblem) { return try await listing.next() } catch {
@@ -223,7 +223,7 @@ enum PropertyOperations {
         let isRefused = { (patch: Patch) in
             status != .ok && (refused.isEmpty || refused.contains { $0.name == patch.name })
         }
-        let others = status == .ok ? Status.ok : MultiStatus.failedDependency
+        let others = status == .ok ? Status.ok : .failedDependency
         answer.add(
             path.base + DAVPath.escaped(target.path.names.map(\.description)),
             [
@@ -234,7 +234,7 @@ enum PropertyOperations {
                 ),
             ])
         answer.end()
-        await request.respond(MultiStatus.status, body: answer.text)
+        await request.respond(.multiStatus, body: answer.text)
     }
 
     /// What clients can say of an item.

@@ -112,6 +112,7 @@ enum TransferOperations {
     ) async throws(DAVProblem) -> LocatedItem {
         let moved: LocatedItem
         if source.drive == target.drive {
+            try await request.renewTags(below: source.lineage, in: source.drive)
             moved = try await request.change(
                 MoveItem(
                     source.path, to: target.path, in: source.drive, by: request.subject,

@@ -66,7 +66,7 @@ struct TrashFolder {
             }
         }
         answer.end()
-        await self.request.respond(MultiStatus.status, body: answer.text)
+        await self.request.respond(.multiStatus, body: answer.text)
     }
 
     private func deleted(
@@ -149,7 +149,7 @@ struct TrashFolder {
             after = page.hasMore ? page.children.last?.name.key : nil
         } while after != nil
         answer.end()
-        await self.request.respond(MultiStatus.status, body: answer.text)
+        await self.request.respond(.multiStatus, body: answer.text)
     }
 
     private static func usualValues(_ item: Item, _ id: SyncID) -> [(XMLName, String)] {

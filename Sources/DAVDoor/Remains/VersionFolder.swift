@@ -57,7 +57,7 @@ struct VersionFolder {
                 ], at: top + "\(head.version.rawValue)", in: &answer)
         }
         answer.end()
-        await self.request.respond(MultiStatus.status, body: answer.text)
+        await self.request.respond(.multiStatus, body: answer.text)
     }
 
     private func get(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {

@@ -51,7 +51,7 @@ enum SearchOperations {
         else {
             var answer = MultiStatus()
             answer.end()
-            return await request.respond(MultiStatus.status, body: answer.text)
+            return await request.respond(.multiStatus, body: answer.text)
         }
         let wish = TreeSearch.Wish(
             condition: .compares(.equal, property: "favorite", with: "1"), limit: self.mostFiles)
@@ -76,7 +76,7 @@ enum SearchOperations {
                 view, at: item.isFolder ? path + "/" : path, wanted, in: &answer)
         }
         answer.end()
-        await request.respond(MultiStatus.status, body: answer.text)
+        await request.respond(.multiStatus, body: answer.text)
     }
 
     // MARK: The search field of phones

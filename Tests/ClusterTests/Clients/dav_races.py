@@ -1,4 +1,4 @@
-"""A sync client has decided to delete a file or folder, and somebody else is faster. For `webdav.py`."""
+"""A sync client has made its plan, and somebody else is faster, or the client crashes. For `webdav.py`."""
 
 import shutil
 
@@ -44,6 +44,10 @@ class Race:
         assert here == [f"{folder}/{path}" for path in files], self.device.paths()
         found = self.owner.send("GET", f"files?path={self.name}/{folder}", status=200 if files else 404)
         assert not files or found["files"] == len(files), found
+
+    def before(self, method, path, action):
+        """Holds back a request of the client until an action is done."""
+        self.line.before(f"{method} /remote.php/dav/files/{self.device.person}/{path} ".encode(), action)
 
     def delete(self, path, meanwhile=lambda: None):
         """Deletes something on the device. Something happens while the client's request is on its way."""
@@ -112,8 +116,36 @@ def own_changes_go(race):
     assert (last["name"], last["files"]) == ("4", 4), last
 
 
+def listing_follows(race):
+    """A folder moves while the client is on its way down to a new file."""
+    race.fill("plans/5")
+    race.put("plans/5/a/b/new")
+    race.before("PROPFIND", "plans/5/a/b", lambda: race.owner.send("PATCH", race.file("plans/5"), {"name": "6"}))
+    race.device.sync()
+    assert race.device.sync()
+    race.expect("plans/6", "a/b/bottom", "a/b/new", "a/middle", "side/file", "top")
+
+
+def crash_after_move(race):
+    """The client has moved a folder, and crashes before it has fetched a new file in it."""
+    race.fill("plans/7")
+    race.put("plans/7/a/b/new")
+    (race.device.folder / "plans/7").rename(race.device.folder / "plans/8")
+    race.before("GET", "plans/8/a/b/new", lambda: client.kill())
+    client = race.device.start()
+    assert not race.device.finish(client)
+    for temporary in race.device.folder.rglob(".new.~*"):
+        temporary.unlink()
+    assert race.device.sync()
+    race.expect("plans/8", "a/b/bottom", "a/b/new", "a/middle", "side/file", "top")
+
+
+STORIES = [edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
+           listing_follows, crash_after_move]
+
+
 def check():
     for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
         race = Race(f"racing-{name}", client, is_shared)
-        for story in edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go:
+        for story in STORIES:
             story(race)

@@ -108,6 +108,7 @@ class Editor:
 
     def put(self, path, text):
         place = self.device.folder / path
+        self.device.log_edit(f"write {text[:20]} to {path}")
         place.write_bytes(text)
         Editor.clock += 1
         os.utime(place, (Editor.clock, Editor.clock))
@@ -133,6 +134,7 @@ class Editor:
         for path in [place] if place.is_file() else place.rglob("*"):
             if path.is_file():
                 texts.note(path.read_bytes(), f"on {self.device.name} with {old} to {new}")
+        self.device.log_edit(f"move {old} to {new}")
         place.rename(self.device.folder / new)
 
     def rename(self, chance, files, folders):
@@ -168,6 +170,7 @@ class Editor:
             path = chance.choice(files)
             place = self.device.folder / path
             texts.end(place.read_bytes(), f"deleted on {self.device.name}")
+            self.device.log_edit(f"delete {path}")
             place.unlink()
 
     def create_folder(self, chance, files, folders):
@@ -185,6 +188,7 @@ class Editor:
             for file in path.rglob("*"):
                 if file.is_file():
                     texts.end(file.read_bytes(), f"deleted with {path.name} on {self.device.name}")
+            self.device.log_edit(f"delete {path.relative_to(self.device.folder)}")
             shutil.rmtree(path)
 
     def rename_twins(self, there):
@@ -403,7 +407,8 @@ def end_right():
 
 run = os.urandom(3).hex()
 dora_name, carl_name = f"dora-{run}", f"carl-{run}"
-dora, carl = (sign_in(name, operate("add", name)) for name in (dora_name, carl_name))
+dora_password = operate("add", dora_name)
+dora, carl = sign_in(dora_name, dora_password), sign_in(carl_name, operate("add", carl_name))
 work = pathlib.Path(tempfile.mkdtemp(prefix="devices-"))
 texts = Texts()
 dora.send("PUT", f"content/{dora_name}/{ANCHOR}", b"", status=201)
@@ -415,7 +420,7 @@ dora.send("POST", f"files/{shared}/grants", {"username": carl_name, "role": "edi
 # Some of the devices send most texts in chunks, as they would do with large files.
 chunks = {f"OWNCLOUD_{name}CHUNK_SIZE": "100" for name in ("", "MIN_", "MAX_")}
 devices = [Device(work, "one", dora_name, dora.token, f"http://{edges[0]}"),
-           Device(work, "two", dora_name, dora.token, f"http://{edges[1]}", **chunks),
+           Device(work, "two", dora_name, sign_in(dora_name, dora_password).token, f"http://{edges[1]}", **chunks),
            Device(work, "three", carl_name, carl.token, f"http://{edges[2]}", **chunks)]
 editors = [Editor(device) for device in devices[:2]] + [Editor(devices[2], SHARED)]
 doors = [Door("S3", f"/{dora_name}/", 3, dora.token), Door("v1", f"/v1/content/{dora_name}/", 4, dora.token),

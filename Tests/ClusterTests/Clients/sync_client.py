@@ -39,6 +39,11 @@ class Device:
                 [*self.PROGRAM, "--non-interactive", "-u", self.person, "-p", self.secret, str(self.folder), self.url],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=variables)
 
+    def log_edit(self, edit):
+        """Writes what the person does between the lines of the client's log."""
+        with open(self.log, "a") as log:
+            print("edit:", edit, file=log)
+
     def forget_failures(self):
         """Lets the client try again at once what has failed. It would wait for half a minute and longer."""
         for journal in self.folder.glob(".sync_*.db"):

@@ -66,7 +66,8 @@ struct SyncDeletion {
         var isAllSeen = true
         var after: [UInt8]?
         repeat {
-            let page = try await self.children(of: lineage[lineage.count - 1], after: after)
+            let page = try await self.request.children(
+                of: lineage[lineage.count - 1], in: self.target.drive, after: after)
             for child in page.children {
                 switch self.request.seen.verdict(on: SeenItems.State(child), from: evidence) {
                 case .unseen:
@@ -85,28 +86,20 @@ struct SyncDeletion {
                 }
                 parts.append(Part(number: child.number, change: child.change, folders: lineage))
             }
-            after = page.hasMore ? page.children.last?.name.key : nil
+            after = page.next
         } while after != nil
         return isAllSeen
     }
 
-    private func children(
-        of folder: ItemNumber, after: [UInt8]?
-    ) async throws(DAVProblem) -> FolderPage {
-        let query = ChildrenQuery(
-            of: ItemPath(from: folder), in: self.target.drive, for: self.request.subject,
-            after: after)
-        return try await solving { () throws(DriveFault) in
-            try await self.request.drives.ask(query, deadline: self.stepDeadline)
-        }
-    }
-
     /// Deletes parts of the folder, and leaves the rest.
     private func delete(_ parts: [Part]) async throws(DAVProblem) {
-        guard !parts.isEmpty else { return try await self.renewTag() }
+        // The client forgets the folder. It finds it again only if the tags above it change.
+        if parts.isEmpty {
+            try await self.request.renewTag(of: self.place.item, in: self.target.drive)
+        }
         for start in stride(from: 0, to: parts.count, by: Self.together) {
             let (drives, locks, deadline) = (
-                self.request.drives, self.request.locks, self.stepDeadline
+                self.request.drives, self.request.locks, self.request.stepDeadline
             )
             let faults = await withTaskGroup(of: DriveFault?.self) { group in
                 for part in parts[start...].prefix(Self.together) {
@@ -119,10 +112,7 @@ struct SyncDeletion {
                             locks.remove(below: part.folders + [part.number], in: command.drive)
                             return nil
                         } catch {
-                            // Somebody was faster. Their change stays.
-                            let isOvertaken =
-                                error == .refused(.changed) || error == .refused(.noSuchItem)
-                            return isOvertaken ? nil : error
+                            return error.isOvertaken ? nil : error
                         }
                     }
                 }
@@ -131,18 +121,4 @@ struct SyncDeletion {
             if let fault = faults.compactMap(\.self).first { throw DAVProblem(fault) }
         }
     }
-
-    /// The client forgets the folder. It finds it again only if the tags above it change.
-    private func renewTag() async throws(DAVProblem) {
-        let folder = self.place.item
-        let command = SetProperties(
-            folder.properties, of: self.target.path, in: self.target.drive,
-            by: self.request.subject, precondition: .revision(folder.revision))
-        _ = try await solving { () throws(DriveFault) in
-            try await self.request.drives.change(command, deadline: self.stepDeadline)
-        }
-    }
-
-    /// A large folder may outlast the request's deadline.
-    private var stepDeadline: Instant { self.request.exchange.loop.now + DAVRequest.commitTimeout }
 }

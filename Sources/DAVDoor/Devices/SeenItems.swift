@@ -116,6 +116,18 @@ package final class SeenItems: Sendable {
         }
     }
 
+    /// Whether a client has listed a folder in its present run.
+    ///
+    /// - Parameter lineage: the folders above it from the top down, and the folder.
+    package func isListed(_ lineage: [ItemNumber], by device: Device) -> Bool {
+        self.tables.withLock { tables in
+            guard let run = tables.run(of: device, in: lineage), let folder = lineage.last else {
+                return false
+            }
+            return tables.listing(of: Key(device: device, item: folder), in: run) != nil
+        }
+    }
+
     /// Notes that a client has fetched, sent or moved an item. It has finished its listings by then.
     ///
     /// - Parameter lineage: the folders above the item from the top down, and the item.

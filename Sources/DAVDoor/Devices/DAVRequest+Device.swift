@@ -1,0 +1,93 @@
+import Catalog
+import DriveAccess
+import Gateway
+import HTTPTransport
+import IORuntime
+import Primitives
+
+extension DAVRequest {
+    /// Nil unless a sync client for desktops asks.
+    func device(in drive: BucketName) -> SeenItems.Device? {
+        guard ClientHabits(self.head).isDesktopSync else { return nil }
+        // A password opens a new session every hour. Several machines may have the same password or token.
+        let session = self.signedIn.session
+        let hasPassword = session.label == DAVDoor.sessionLabel(self.head)
+        let client = hasPassword ? "\(self.person) \(session.label)" : session.token.description
+        return SeenItems.Device(
+            named: "\(self.exchange.request.remoteAddress.host) \(client)".utf8, in: drive)
+    }
+
+    /// Notes that the client has an item as it is now.
+    func noteCopy(of place: LocatedItem, in drive: BucketName) {
+        guard let device = self.device(in: drive) else { return }
+        self.seen.noteCopy(of: SeenItems.State(place.item), at: place.lineage, on: device)
+    }
+
+    /// Makes the client look again at the subfolders that it has listed in this run, after it has moved their folder.
+    ///
+    /// It writes their new tags to its journal before it fetches their new files. After a failure it would never fetch those.
+    /// A client lists only folders that have changed, so most moves need nothing.
+    ///
+    /// - Parameter lineage: ends with the folder.
+    /// - Returns: whether a tag below the folder has changed.
+    @discardableResult
+    func renewTags(
+        below lineage: [ItemNumber], in drive: BucketName
+    ) async throws(DAVProblem) -> Bool {
+        guard let device = self.device(in: drive), self.seen.isListed(lineage, by: device) else {
+            return false
+        }
+        var isRenewed = false
+        var after: [UInt8]?
+        repeat {
+            let page = try await self.children(
+                of: lineage[lineage.count - 1], in: drive, after: after)
+            for child in page.children
+            where child.isFolder && self.seen.isListed(lineage + [child.number], by: device) {
+                if try await !self.renewTags(below: lineage + [child.number], in: drive) {
+                    try await self.renewTag(of: child, in: drive)
+                }
+                isRenewed = true
+            }
+            after = page.next
+        } while after != nil
+        return isRenewed
+    }
+
+    /// Gives a folder and those above it new tags, and changes nothing in it.
+    func renewTag(of folder: Item, in drive: BucketName) async throws(DAVProblem) {
+        let command = SetProperties(
+            folder.properties, of: ItemPath(from: folder.number), in: drive, by: self.subject,
+            precondition: .change(folder.change))
+        do throws(DriveFault) {
+            let renewed = try await self.drives.change(command, deadline: self.stepDeadline)
+            self.noteCopy(of: renewed, in: drive)
+        } catch {
+            guard error.isOvertaken else { throw DAVProblem(error) }
+        }
+    }
+
+    /// One page of the items in a folder.
+    func children(
+        of folder: ItemNumber, in drive: BucketName, after: [UInt8]?
+    ) async throws(DAVProblem) -> FolderPage {
+        let query = ChildrenQuery(
+            of: ItemPath(from: folder), in: drive, for: self.subject, after: after)
+        return try await solving { () throws(DriveFault) in
+            try await self.drives.ask(query, deadline: self.stepDeadline)
+        }
+    }
+
+    /// For one step of the work on a large folder, which may outlast the request's deadline.
+    var stepDeadline: Instant { self.exchange.loop.now + Self.commitTimeout }
+}
+
+extension FolderPage {
+    /// After which key the next page begins; nil at the end.
+    var next: [UInt8]? { self.hasMore ? self.children.last?.name.key : nil }
+}
+
+extension DriveFault {
+    /// Whether somebody else has changed or deleted the item first.
+    var isOvertaken: Bool { self == .refused(.changed) || self == .refused(.noSuchItem) }
+}
