@@ -149,9 +149,7 @@ extension DriveAccess {
                 state = try await self.state(of: link, deadline: deadline)
                 known[link.maker] = state
             }
-            if link.terms.mostDownloads.map({ link.downloads.count >= $0 }) ?? false {
-                state = .usedUp
-            }
+            if link.isUsedUp { state = .usedUp }
             if self.hasExpired(link) { state = .expired }
             listed.append(ListedLink(link: link, state: state))
         }
@@ -201,5 +199,12 @@ extension DriveAccess {
             guard case .refused = error else { throw error }
             return nil
         }
+    }
+}
+
+extension DriveLink {
+    /// Whether it allows no further download.
+    package var isUsedUp: Bool {
+        self.terms.mostDownloads.map { self.downloads.count >= $0 } ?? false
     }
 }

@@ -58,6 +58,10 @@ extension PageDoor {
         "This link has ended, or a part of its address is missing. Ask the person who sent it for a new one"
     )
 
+    private static let usedUp = Refusal(
+        .forbidden,
+        "This link has reached its download limit. Ask the person who sent it for another")
+
     private func asking<Value>(
         _ work: () async throws(DriveFault) -> Value
     ) async throws(Refusal) -> Value {
@@ -97,6 +101,8 @@ extension PageDoor {
                 found, in: drive, for: subject, of: self.drives, by: link, to: exchange,
                 isDownload: query?.hasPrefix("show") != true)
         }
+        // Downloads that have begun may continue above. Every button of a page would fail.
+        guard !link.isUsedUp || link.terms.role == .editor else { throw Self.usedUp }
         let steps = Self.steps(to: path, at: start)
         let page = LinkPage(
             title: Self.name(of: found.item, in: drive), origin: "Shared by \(link.maker.text)",
@@ -219,12 +225,7 @@ extension PageDoor {
             try await self.drives.count(
                 download, goesOn: goesOn, by: link, deadline: exchange.deadline)
         }
-        guard isAllowed else {
-            throw Refusal(
-                .forbidden,
-                "This link has reached its download limit. Ask the person who sent it for another"
-            )
-        }
+        guard isAllowed else { throw Self.usedUp }
     }
 
     private func sendArchive(

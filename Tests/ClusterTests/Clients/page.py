@@ -140,8 +140,10 @@ def play(browser, name, password, directory):
     # Until both are there, requests are under way, and the end of the session would refuse them.
     for shown in ("This browser", "Access keys"):
         expect(other.page.get_by_text(shown, exact=True)).to_be_visible()
+    other.page.evaluate("""localStorage.setItem("holdfast.uploads", '{"7": "secret.txt"}')""")
     other.press("Sign out")
     expect(other.page.get_by_label("Username")).to_be_visible()
+    assert "secret.txt" not in other.page.evaluate("JSON.stringify(localStorage)")
     assert not ada.errors and not other.errors, (ada.errors, other.errors)
     return ada
 
@@ -437,6 +439,8 @@ def link(browser, ada):
     eve.link("Download").click()
     expect(eve.page.get_by_text("has reached its download limit")).to_be_visible()
     expect(eve.page.get_by_role("heading")).to_have_text("This didn't work")
+    eve.page.goto(eve.page.url.partition("?")[0])
+    expect(eve.page.get_by_text("has reached its download limit")).to_be_visible()
 
     ada.press("Change “for eve”")
     ada.page.get_by_label("Password", exact=True).fill("another")

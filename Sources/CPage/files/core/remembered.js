@@ -4,6 +4,9 @@
 export const personKey = "holdfast.person";
 /** What the server last said of the person. */
 const profileKey = "holdfast.profile";
+/** The names of files that were chosen and not sent, and of those whose upload has begun. */
+export const unsentKey = "holdfast.unsent";
+export const uploadsKey = "holdfast.uploads";
 
 /**
  * Says the same to the pages of all edges of this host. They share cookies, and so the session, but each port has a
@@ -37,4 +40,10 @@ export function forgetPerson() {
     localStorage.removeItem(personKey);
     localStorage.removeItem(profileKey);
     document.cookie = `${mark}${markFields}0`;
+}
+
+/** The next person at this browser must not learn them. They stay if the session only expires. */
+export function forgetFileNames() {
+    localStorage.removeItem(unsentKey);
+    localStorage.removeItem(uploadsKey);
 }

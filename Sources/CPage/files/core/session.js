@@ -1,7 +1,7 @@
 // Who is signed in. The session itself is in a cookie that scripts can't read.
 
 import {Problem, send, sessionEvents} from "./api.js";
-import {personKey, remember} from "./remembered.js";
+import {forgetFileNames, personKey, remember} from "./remembered.js";
 
 /** The person, with their drive; null where the session has ended. */
 export async function currentPerson() {
@@ -58,6 +58,7 @@ export function removeSecondFactor(proof) {
 export async function signOut() {
     await send("DELETE", "sessions/current");
     sessionEvents.dispatchEvent(new Event("signed-out"));
+    forgetFileNames();
 }
 
 /** Calls back when another tab signs in or out, with the username or null. */

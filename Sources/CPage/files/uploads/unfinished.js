@@ -3,8 +3,7 @@
 import {send} from "../core/api.js";
 import * as drive from "../core/drive.js";
 import {placeOf, rememberShared} from "../core/places.js";
-
-const filesKey = "holdfast.uploads";
+import {uploadsKey} from "../core/remembered.js";
 
 /** Those that no tab of this browser is sending. Each has the `place` where the file goes, if it can be read. */
 export async function unfinishedUploads() {
@@ -54,9 +53,9 @@ function lockName(id) {
 }
 
 function readFiles() {
-    return JSON.parse(localStorage.getItem(filesKey) ?? "{}");
+    return JSON.parse(localStorage.getItem(uploadsKey) ?? "{}");
 }
 
 function keepFiles(files) {
-    localStorage.setItem(filesKey, JSON.stringify(files));
+    localStorage.setItem(uploadsKey, JSON.stringify(files));
 }

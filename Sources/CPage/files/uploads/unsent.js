@@ -1,7 +1,8 @@
 // What this browser remembers of files that were chosen, and not sent because the tab was closed. The server only knows
 // uploads that have begun, and a page can't read the files again.
 
-const storageKey = "holdfast.unsent";
+import {unsentKey} from "../core/remembered.js";
+
 const pauseMilliseconds = 3_000;
 /** Notes are small, and there are few of them. */
 const mostGroups = 20;
@@ -81,10 +82,10 @@ function lockName(id) {
 }
 
 function readNotes() {
-    return JSON.parse(localStorage.getItem(storageKey) ?? "[]");
+    return JSON.parse(localStorage.getItem(unsentKey) ?? "[]");
 }
 
 function keepNotes(notes) {
-    if (notes.length === 0) localStorage.removeItem(storageKey);
-    else localStorage.setItem(storageKey, JSON.stringify(notes.slice(-mostNotes)));
+    if (notes.length === 0) localStorage.removeItem(unsentKey);
+    else localStorage.setItem(unsentKey, JSON.stringify(notes.slice(-mostNotes)));
 }
