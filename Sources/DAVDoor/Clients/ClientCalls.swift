@@ -139,6 +139,8 @@ enum ClientCalls {
                 "checksums": [
                     "supportedTypes": ["SHA1", "MD5"], "preferredUploadType": "SHA1",
                 ],
+                // Otherwise a conflict copy stays on its device, and the client deletes it with its folder.
+                "uploadConflictFiles": true,
             ],
         ]
     }

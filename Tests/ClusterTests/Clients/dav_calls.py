@@ -8,8 +8,9 @@ import socket
 import time
 import urllib.parse
 
-from dav_client import TREE, api, image, passwords, properties, send, url
+from dav_client import TREE, api, image, passwords, properties, send, url, work
 from files_client import cluster, operate, sign_in, wait
+from sync_client import CONFLICT, Device
 
 # How the desktop client of Nextcloud calls itself.
 DESKTOP = {"User_Agent": "Mozilla/5.0 (Linux) mirall/3.7.3 (Nextcloud)"}
@@ -399,6 +400,19 @@ def push():
         pass
 
 
+def conflict_copies():
+    """The text that loses a conflict reaches the server in the same run."""
+    device = Device(work, "conflicts", "dora", api("dora").token, url)
+    send("MKCOL", f"{TREE}dora/conflicts", status=201)
+    send("PUT", f"{TREE}dora/conflicts/letter", b"at the server", 201)
+    device.PROGRAM = ["nextcloudcmd", "--path", "/conflicts"]
+    (device.folder / "letter").write_text("on the device")
+    device.sync()
+    (copy,) = (path for path in device.paths() if CONFLICT in path)
+    assert api("dora").send("GET", f"content/dora/conflicts/{copy}") == b"on the device"
+    assert device.contents()["letter"] == b"at the server"
+
+
 # What covers each feature that the server states. Clients use all that they find there.
 FEATURES = {
     "checksums preferredUploadType": sums, "checksums supportedTypes": sums,
@@ -412,6 +426,7 @@ FEATURES = {
     "files_sharing public password enforced": kinds_of_shares, "files_sharing public upload": kinds_of_shares,
     "files_sharing resharing": kinds_of_shares,
     "notify_push endpoints websocket": push, "notify_push type": push,
+    "uploadConflictFiles": conflict_copies,
 }
 
 

@@ -202,7 +202,7 @@ class Editor:
         return len(twins)
 
     def resolve_conflicts(self, chance):
-        """Gives some of the client's conflict copies names of their own, so that they are synced."""
+        """Gives some of the client's conflict copies names of their own, so that people edit them again."""
         for path in self.device.paths():
             if CONFLICT in path and chance.random() < 0.7 and (self.device.folder / path).is_file():
                 Editor.clock += 1
@@ -285,12 +285,8 @@ def settle():
 
 
 def compare(device, there):
-    """The folder of a device has what the server has, and nothing else but the client's conflict copies. The client
-    keeps a folder for such a copy when the server no longer has the folder."""
-    contents = device.contents()
-    kept = {str(folder) for path in contents if CONFLICT in path for folder in pathlib.PurePath(path).parents}
-    here = {path: content for path, content in contents.items()
-            if CONFLICT not in path and (path in there or path not in kept)}
+    """The folder of a device has what the server has, and nothing else."""
+    here = device.contents()
     only_there, only_here = sorted(there.keys() - here.keys()), sorted(here.keys() - there.keys())
     others = sorted(path for path in here.keys() & there.keys() if here[path] != there[path])
     assert not (only_there or only_here or others), (
@@ -309,7 +305,8 @@ def remind(there):
     forgotten = set()
     for device in devices:
         expected = there if device.person == dora_name else shared_part(there)
-        forgotten |= expected.keys() - device.contents().keys()
+        forgotten |= {path for path in expected.keys() - device.contents().keys()
+                      if not expected[path] or expected[path] in texts.ended}
     for folder in {os.path.dirname(path) for path in forgotten}:
         place = os.path.join(folder, "reminder")
         assert doors[2].send("PUT", place, b"")[0] == 201

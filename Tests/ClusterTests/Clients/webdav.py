@@ -275,9 +275,8 @@ def owncloudcmd():
     sync(one, two)
     (copy,) = (path for path in two.paths() if CONFLICT in path)
     assert (two.folder / copy).read_text() == "by the second" and (two.folder / "letter").read_text() == "by one"
-    (two.folder / copy).rename(two.folder / "letter 2")
     sync(two, one)
-    assert one.contents() == two.contents() and (one.folder / "letter 2").exists(), one.paths()
+    assert one.contents() == two.contents(), one.paths()
     sync(one)
     assert one.requests() == [("PROPFIND", "/")]
 
