@@ -23,35 +23,34 @@ extension DAVRequest {
         self.seen.noteCopy(of: SeenItems.State(place.item), at: place.lineage, on: device)
     }
 
-    /// Makes the client look again at the subfolders that it has listed in this run, after it has moved their folder.
+    /// Makes the client list again what it has listed of a folder in this run. To be called before the folder moves.
     ///
-    /// It writes their new tags to its journal before it fetches their new files. After a failure it would never fetch those.
-    /// A client lists only folders that have changed, so most moves need nothing.
+    /// The client writes these tags to its journal before it fetches the new files, even if the move is refused. After a failure
+    /// it would never fetch them. A client lists only folders that have changed, so most moves need nothing.
     ///
     /// - Parameter lineage: ends with the folder.
-    /// - Returns: whether a tag below the folder has changed.
+    /// - Returns: whether the folder has a new tag.
     @discardableResult
-    func renewTags(
-        below lineage: [ItemNumber], in drive: BucketName
+    func renewListedTags(
+        from folder: Item, at lineage: [ItemNumber], in drive: BucketName
     ) async throws(DAVProblem) -> Bool {
-        guard let device = self.device(in: drive), self.seen.isListed(lineage, by: device) else {
-            return false
-        }
+        guard folder.isFolder, let device = self.device(in: drive),
+            self.seen.isListed(lineage, by: device)
+        else { return false }
         var isRenewed = false
         var after: [UInt8]?
         repeat {
-            let page = try await self.children(
-                of: lineage[lineage.count - 1], in: drive, after: after)
+            let page = try await self.children(of: folder.number, in: drive, after: after)
             for child in page.children
-            where child.isFolder && self.seen.isListed(lineage + [child.number], by: device) {
-                if try await !self.renewTags(below: lineage + [child.number], in: drive) {
-                    try await self.renewTag(of: child, in: drive)
-                }
+            where try await self.renewListedTags(
+                from: child, at: lineage + [child.number], in: drive)
+            {
                 isRenewed = true
             }
             after = page.next
         } while after != nil
-        return isRenewed
+        if !isRenewed { try await self.renewTag(of: folder, in: drive) }
+        return true
     }
 
     /// Gives a folder and those above it new tags, and changes nothing in it.

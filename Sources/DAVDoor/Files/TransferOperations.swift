@@ -41,6 +41,9 @@ enum TransferOperations {
         if isMove, let mount = path.mount, path.isMount {
             return try await MountOperations.rename(mount, to: destination, request)
         }
+        if isMove {
+            try await request.renewListedTags(from: place.item, at: place.lineage, in: source.drive)
+        }
         let target = try await request.target(destination)
         let overwrites = request.overwrites ?? !(isMove && habits.isDesktopSync)
         let isSame = target.item?.number == place.item.number && target.drive == source.drive
@@ -112,7 +115,6 @@ enum TransferOperations {
     ) async throws(DAVProblem) -> LocatedItem {
         let moved: LocatedItem
         if source.drive == target.drive {
-            try await request.renewTags(below: source.lineage, in: source.drive)
             moved = try await request.change(
                 MoveItem(
                     source.path, to: target.path, in: source.drive, by: request.subject,

@@ -140,8 +140,22 @@ def crash_after_move(race):
     race.expect("plans/8", "a/b/bottom", "a/b/new", "a/middle", "side/file", "top")
 
 
+def refused_move(race):
+    """The new name of a folder is taken in other letters, so the client puts it back. The folder has a new file."""
+    race.put("plans/taken")
+    race.fill("plans/9")
+    race.put("plans/9/new")
+    (race.device.folder / "plans/9").rename(race.device.folder / "plans/TAKEN")
+    race.device.sync()
+    # The client for ownCloud leaves that to the person.
+    if (race.device.folder / "plans/TAKEN").exists():
+        (race.device.folder / "plans/TAKEN").rename(race.device.folder / "plans/9")
+    assert race.device.sync()
+    race.expect("plans/9", "a/b/bottom", "a/middle", "new", "side/file", "top")
+
+
 STORIES = [edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
-           listing_follows, crash_after_move]
+           listing_follows, crash_after_move, refused_move]
 
 
 def check():
