@@ -167,8 +167,13 @@ struct DAVRequest {
 
 /// An item as WebDAV sees it.
 extension Item {
-    /// That of a folder changes with everything below it.
-    var davTag: String { self.isFolder ? "\(self.number)-\(self.change)" : self.tag }
+    /// That of a folder changes with everything below it. That of a file changes with its version and date, and not when it
+    /// moves: sync clients keep the tag of a file that they rename, and would take a new one for an edit.
+    var davTag: String {
+        guard let file = self.file else { return "\(self.number)-\(self.change)" }
+        let date = file.details.modifiedNanoseconds.map { "-" + String($0 / 1_000_000, radix: 36) }
+        return "\(self.number)-\(file.head.version)\(date ?? "")"
+    }
 }
 
 extension LocatedItem {

@@ -10,13 +10,14 @@ package enum FileResponse {
     ///   - link: by which the subject asks.
     ///   - isDownload: whether browsers save the file. They show it otherwise.
     ///   - stated: the modification time to send; nil: that of the file.
+    ///   - tag: the entity tag to send; nil: `Item.tag`.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
         by link: DriveLink? = nil, to exchange: DoorExchange, isDownload: Bool = false,
-        modified stated: Timestamp? = nil
+        modified stated: Timestamp? = nil, tag: String? = nil
     ) async throws(Refusal) {
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
-        guard let object = found.object, let tag = EntityTag(found.item.tag) else {
+        guard let object = found.object, let tag = EntityTag(tag ?? found.item.tag) else {
             throw Refusal(.noSuchKey)
         }
         var response = ObjectResponse()

@@ -10,8 +10,8 @@ import Primitives
 extension UploadFolders {
     /// Makes a file of the chunks.
     func complete(_ folder: Folder) async throws(DAVProblem) {
-        let target = try await self.request.target(
-            try await TransferOperations.destination(self.request))
+        let target = try await self.request.makeRoomForFile(
+            at: self.request.target(TransferOperations.destination(self.request)))
         guard target.item?.isFolder != true else { throw DAVProblem(DriveRefusal.nameTaken) }
         guard target.place != nil || target.folder != nil else { throw .noFolder }
         guard target.place == nil || self.request.overwrites != false else {

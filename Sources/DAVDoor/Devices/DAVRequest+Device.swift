@@ -23,6 +23,25 @@ extension DAVRequest {
         self.seen.noteCopy(of: SeenItems.State(place.item), at: place.lineage, on: device)
     }
 
+    /// Renames a folder that a sync client replaces by a file. The client has deleted it, and the folder has kept what the
+    /// device had not seen. Returns the same place without the folder.
+    func makeRoomForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
+        guard let place = target.place, place.item.isFolder, !target.path.names.isEmpty,
+            let device = self.device(in: target.drive),
+            self.seen.isListed(place.lineage, by: device),
+            ClientHabits(self.head).means(place, by: target.path),
+            let name = ItemName(
+                "\(place.item.name.description.prefix(bytes: 200)) (conflicted copy \(place.item.number))"
+            )
+        else { return target }
+        try await self.checkLocks(target, .membership)
+        _ = try await self.change(
+            MoveItem(
+                target.path, to: ItemPath(from: place.item.folder, [name]), in: target.drive,
+                by: self.subject))
+        return try await self.target(target.path, in: target.drive)
+    }
+
     /// Makes the client list again what it has listed of a folder in this run. To be called before the folder moves.
     ///
     /// The client writes these tags to its journal before it fetches the new files, even if the move is refused. After a failure

@@ -29,7 +29,7 @@ enum FileOperations {
         try await solving { () throws(Refusal) in
             try await FileResponse.serve(
                 found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
-                modified: habits.time(found.item.modified))
+                modified: habits.time(found.item.modified), tag: found.item.davTag)
         }
         if request.head.method == .get, request.exchange.cause == nil {
             request.noteCopy(of: found.place, in: drive)
@@ -39,7 +39,8 @@ enum FileOperations {
     // MARK: Writing
 
     static func put(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
-        let target = try await request.target(path, withFolder: !request.locks.areNone)
+        let target = try await request.makeRoomForFile(
+            at: request.target(path, withFolder: !request.locks.areNone))
         guard target.item?.isFolder != true else {
             throw DAVProblem(.methodNotAllowed, "A folder has this name already")
         }

@@ -400,6 +400,23 @@ def push():
         pass
 
 
+def file_replaces_folder():
+    """A folder that has kept an unseen file makes room. Real clients often hang between these requests."""
+    top = f"{TREE}dora/replaced"
+    send("MKCOL", top, status=201)
+    send("MKCOL", f"{top}/notes", status=201)
+    send("PUT", f"{top}/notes/old", b"old", 201)
+    # An edge that has listed nothing can't know what the device has.
+    send("DELETE", f"{top}/notes", status=412, User_Agent="mirall/3.7.4")
+    for folder in f"{TREE}dora/", top, f"{top}/notes":
+        send("PROPFIND", folder, status=207, Depth="1", **DESKTOP)
+    send("PUT", f"{top}/notes/new", b"new", 201)
+    send("DELETE", f"{top}/notes", status=204, **DESKTOP)
+    send("PUT", f"{top}/notes", b"a file", 201, **DESKTOP)
+    (kept,) = (path for path in properties(top, ["d:getetag"], "1") if "conflicted" in path)
+    assert list(properties(kept, ["d:getetag"], "1")) == [kept, kept + "new"]
+
+
 def conflict_copies():
     """The text that loses a conflict reaches the server in the same run."""
     device = Device(work, "conflicts", "dora", api("dora").token, url)
@@ -438,5 +455,5 @@ def names(document, above=""):
 def check():
     stated = call("GET", "cloud/capabilities", User_Agent="mirall/99.0.0")["capabilities"]
     assert set(names(stated)) == set(FEATURES), set(names(stated)) ^ set(FEATURES)
-    for test in dict.fromkeys([*FEATURES.values(), pictures, tags, dates, unknown]):
+    for test in dict.fromkeys([*FEATURES.values(), pictures, tags, dates, unknown, file_replaces_folder]):
         test()

@@ -1,8 +1,13 @@
-"""A sync client has made its plan, and somebody else is faster, or the client crashes. For `webdav.py`."""
+"""A sync client has made its plan, and somebody else is faster, or the client crashes.
 
+usage: dav_races.py HOLDFAST CLUSTER_DIRECTORY
+"""
+
+import os
+import pathlib
 import shutil
+import tempfile
 
-from dav_client import work
 from files_client import edges, operate, sign_in, wait
 from sync_client import Device, OwnCloudDevice
 from weak_line import WeakLine
@@ -134,8 +139,6 @@ def crash_after_move(race):
     race.before("GET", "plans/8/a/b/new", lambda: client.kill())
     client = race.device.start()
     assert not race.device.finish(client)
-    for temporary in race.device.folder.rglob(".new.~*"):
-        temporary.unlink()
     assert race.device.sync()
     race.expect("plans/8", "a/b/bottom", "a/b/new", "a/middle", "side/file", "top")
 
@@ -154,12 +157,25 @@ def refused_move(race):
     race.expect("plans/9", "a/b/bottom", "a/middle", "new", "side/file", "top")
 
 
-STORIES = [edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
-           listing_follows, crash_after_move, refused_move]
+def renamed_file_is_known(race):
+    """Nobody is faster here. The client must not take its own renaming for an edit by somebody else."""
+    race.put("plans/10/0")
+    folder = race.device.folder / "plans/10"
+    assert race.device.sync()
+    for step in (lambda: (folder / "0").rename(folder / "1"), lambda: (folder / "1").rename(folder / "2"),
+                 lambda: (folder / "2").write_text("edited"), lambda: (folder / "2").rename(folder / "3")):
+        step()
+        assert race.device.sync()
+        assert len(list(folder.iterdir())) == 1 and "GET" not in dict(race.device.requests()), race.device.requests()
+    race.delete("plans/10/3")
+    assert not list(folder.iterdir())
 
 
-def check():
-    for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
-        race = Race(f"racing-{name}", client, is_shared)
-        for story in STORIES:
-            story(race)
+work = pathlib.Path(tempfile.mkdtemp())
+for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
+    race = Race(f"{name}-{os.urandom(3).hex()}", client, is_shared)
+    for story in (edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
+                  listing_follows, crash_after_move, refused_move, renamed_file_is_known):
+        story(race)
+shutil.rmtree(work)
+print("sync clients lose no race")

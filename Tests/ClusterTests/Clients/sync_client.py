@@ -8,6 +8,8 @@ import subprocess
 import unicodedata
 
 CONFLICT = "(conflicted copy "
+# The client's journal, and downloads that a crash has left.
+OWN_FILE = re.compile(r"(\.sync_|\._sync_|\.owncloudsync).*|\..*\.~[0-9a-f]+")
 # How the client's log names methods: those of Qt by number, others by name.
 METHODS = {"1": "HEAD", "2": "GET", "3": "PUT", "4": "POST", "5": "DELETE"}
 REQUEST = re.compile(r'accessmanager \]:\s+(\d) "(\w*)" "(http[^"]*)" has X-Request-ID')
@@ -82,7 +84,7 @@ class Device:
         for place, folders, files in os.walk(self.folder):
             inner = os.path.relpath(place, self.folder)
             found += [os.path.normpath(os.path.join(inner, name)) for name in folders + files
-                      if not name.startswith((".sync_", "._sync_", ".owncloudsync"))]
+                      if not OWN_FILE.fullmatch(name)]
         return sorted(found)
 
     def contents(self):

@@ -14,7 +14,6 @@ import shutil
 import dav_calls
 import dav_locks
 import dav_names
-import dav_races
 import dav_shares
 import phones
 from dav_client import api, password_of_rclone, passwords, properties, run, send, snapshot, sync, url, work
@@ -294,7 +293,6 @@ dav_calls.check()
 dav_locks.check()
 dav_shares.check()
 dav_names.check()
-dav_races.check()
 phones.check()
 shutil.rmtree(work)
 print("drives work by WebDAV")
