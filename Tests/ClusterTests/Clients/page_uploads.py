@@ -23,6 +23,16 @@ DOOMED = 3
 # The one whose node stops for a while.
 SILENT = 2
 CHUNK_URL = re.compile(r"/v1/uploads/[^/]+/chunks/(\d+)")
+# A slow disk: the browser reads one piece of a file, and the others when they are released.
+HOLD_READS = """() => {
+    const read = Blob.prototype.arrayBuffer;
+    const released = new Promise(resolve => { window.releaseReads = resolve; });
+    let count = 0;
+    Blob.prototype.arrayBuffer = async function () {
+        if (count++ > 0) await released;
+        return read.call(this);
+    };
+}"""
 
 
 def interrupt(browser, urls, name, password, directory):
@@ -61,7 +71,11 @@ def interrupt(browser, urls, name, password, directory):
     again = uploads.get_by_role("button", name="Choose files")
     other.choose(again, f"{directory}/{ANSWER}")
     expect(other.page.get_by_text("No interrupted upload has the name and size")).to_be_visible()
+    other.page.evaluate(HOLD_READS)
     other.choose(again, f"{directory}/film.bin")
+    expect(uploads.get_by_text(re.compile(r"^Comparing with what has arrived: [1-9]\d %"))).to_be_visible()
+    assert not sent, sent
+    other.page.evaluate("releaseReads()")
     expect(other.page.get_by_text("1 file uploaded")).to_be_visible()
     assert 0 < len(set(sent)) < 10, sent
     with other.page.expect_response(re.compile(r"/v1/uploads$")) as unfinished:

@@ -6,43 +6,66 @@ import {modifiedAt} from "./transfer.js";
 /** The server has a hash of each piece of this size, and their hash as the file's `content_hash`. */
 const blockBytes = 4 << 20;
 const hashBytes = 32;
+const piecesAtOnce = 4;
 
-/** Whether a file of the drive has the name and the bytes of the one on the device. */
-export async function isSame(file, stored, name = file.name) {
+/**
+ * Whether a file of the drive has the name and the bytes of the one on the device.
+ *
+ * @param options `name` of the file on the device; `signal`; `onProgress(fraction)` with how much is compared
+ */
+export async function isSame(file, stored, {name = file.name, ...options} = {}) {
     if (stored.kind !== "file" || stored.name.normalize("NFC") !== name.normalize("NFC")) return false;
     if (Number(stored.size) !== file.size) return false;
     if (file.size === 0) return true;
     // Files that came in parts of other sizes have no hash.
     if (!stored.content_hash) return Date.parse(stored.modified_at) === Date.parse(modifiedAt(file));
-    return await hashOf(file) === stored.content_hash;
+    const length = Math.ceil(file.size / blockBytes);
+    const blocks = Array.from({length}, (_, index) => pieceOf(file, index, blockBytes));
+    const hashes = new Uint8Array(length * hashBytes);
+    for await (const [index, hash] of hashesOf(blocks, options)) hashes.set(hash, index * hashBytes);
+    return hexadecimal(await sha256(hashes)) === stored.content_hash;
 }
 
 /**
  * Whether a file has the bytes that the server has of an upload. Name, size and time don't prove it: some programs keep
  * the time when they change a file.
+ *
+ * @param options `signal`; `onProgress(fraction)` with how much is compared
  */
-export async function hasChunksOf(file, uploadID, signal) {
+export async function hasChunksOf(file, uploadID, options) {
+    const {signal} = options;
     const upload = await send("GET", `uploads/${uploadID}`, {signal});
     if (upload.status === "uploaded") {
         const stored = await send("GET", `files/${upload.file_id}`, {signal});
-        return isSame(file, stored, stored.name);
+        return isSame(file, stored, {name: stored.name, ...options});
     }
-    for (const chunk of upload.chunks.filter(({url}) => url === null)) {
-        const start = (chunk.number - 1) * Number(upload.chunk_size);
-        const bytes = await file.slice(start, start + Number(chunk.size)).arrayBuffer();
-        const hash = hexadecimal(await sha256(bytes));
-        signal.throwIfAborted();
-        if (hash !== chunk.sha256) return false;
+    const arrived = upload.chunks.filter(({url}) => url === null);
+    const pieces = arrived.map(({number}) => pieceOf(file, number - 1, Number(upload.chunk_size)));
+    for await (const [index, hash] of hashesOf(pieces, options)) {
+        if (hexadecimal(hash) !== arrived[index].sha256) return false;
     }
     return true;
 }
 
-async function hashOf(file) {
-    const hashes = new Uint8Array(Math.ceil(file.size / blockBytes) * hashBytes);
-    for (let start = 0, end = 0; start < file.size; start += blockBytes, end += hashBytes) {
-        hashes.set(await sha256(await file.slice(start, start + blockBytes).arrayBuffer()), end);
+function pieceOf(file, index, pieceBytes) {
+    return file.slice(index * pieceBytes, (index + 1) * pieceBytes);
+}
+
+/** Yields `[index, hash]` for each piece in order. The browser reads the next ones while it hashes one. */
+async function* hashesOf(pieces, {signal, onProgress}) {
+    const begun = [];
+    for (const index of pieces.keys()) {
+        for (const piece of pieces.slice(index + begun.length, index + piecesAtOnce)) {
+            const hash = piece.arrayBuffer().then(sha256);
+            // Nobody waits for the later ones if one fails or differs.
+            hash.catch(() => {});
+            begun.push(hash);
+        }
+        const hash = await begun.shift();
+        signal?.throwIfAborted();
+        onProgress?.((index + 1) / pieces.length);
+        yield [index, hash];
     }
-    return hexadecimal(await sha256(hashes));
 }
 
 function hexadecimal(bytes) {

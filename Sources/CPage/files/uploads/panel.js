@@ -154,9 +154,10 @@ export class UploadPanel {
     }
 
     #describePace() {
-        const {isBusy, isPaused, progress, secondsLeft, pace, counts} = this.#queue;
+        const {isBusy, isPaused, progress, secondsLeft, pace, counts, compared} = this.#queue;
         if (!isBusy) return "";
         if (isPaused) return `${Math.floor(progress * 100)} % done`;
+        if (compared !== null) return `Comparing with what has arrived: ${Math.floor(compared * 100)} %`;
         if (counts.pausing > 0 && counts.sending === 0) return "Waiting for the server";
         if (secondsLeft === null) return progress > 0 ? "Waiting for the server" : "Starting…";
         return `${format.duration(secondsLeft)} left · ${format.size(Math.round(pace.bytesPerSecond))}/s`;
@@ -211,10 +212,11 @@ function inOrder(uploads) {
     return Object.values(groups).flat();
 }
 
-function describeState({state, sentBytes, size, problem, serverID, place}) {
+function describeState({state, sentBytes, size, problem, serverID, place, isUnchecked, compared}) {
     const percent = Math.floor(sentBytes / size * 100);
     switch (state) {
     case "sending":
+        if (isUnchecked) return `${Math.floor(compared * 100)} % compared`;
         return size > 0 ? `${percent} %` : "";
     case "interrupted":
         return [`${percent} % of ${format.size(size)}`, place].filter(Boolean).join(" · ");

@@ -91,12 +91,13 @@ export class UploadPlan {
     async #isThere(file, other) {
         if (!other || other.isComing) return false;
         const isSlow = file.size > quickBytes && Number(other.size) === file.size;
-        const stopShowing = isSlow
-            ? notify(`Comparing “${file.name}” with the file that is there…`, {kind: "busy"}) : null;
+        const text = `Comparing “${file.name}” with the file that is there…`;
+        const notice = isSlow ? notify(text, {kind: "busy"}) : null;
+        const onProgress = fraction => notice?.say(`${text} ${Math.floor(fraction * 100)} %`);
         try {
-            return await isSame(file, other);
+            return await isSame(file, other, {onProgress});
         } finally {
-            stopShowing?.();
+            notice?.();
         }
     }
 

@@ -27,8 +27,9 @@ const costOfFileBytes = 100_000;
 
 /**
  * An upload is `{id, file, path, name, size, isNew, state, sentBytes, problem, attempts, serverID, folderID, origin,
- * isUnchecked}`. `serverID` names it in the API if it goes in chunks. `origin` is what plan.js says of the drop.
- * `isUnchecked`: another page began the upload, perhaps with other bytes. Its state is
+ * isUnchecked, compared}`. `serverID` names it in the API if it goes in chunks. `origin` is what plan.js says of the
+ * drop. `isUnchecked`: another page began the upload, perhaps with other bytes. `compared` says from 0 to 1 how many of
+ * those the page has compared with the file. Its state is
  * - `interrupted`, until somebody chooses the file again: only the server knows this upload
  * - `waiting`, until there is a connection for it, or until the queue goes on
  * - `sending`
@@ -64,6 +65,13 @@ export class UploadQueue extends EventTarget {
 
     get isBusy() {
         return this.counts.waiting + this.counts.sending + this.counts.pausing > 0;
+    }
+
+    /** From 0 to 1 while all uploads under way compare their files with what the server has. Otherwise null. */
+    get compared() {
+        const sending = [...this.#running].filter(({state}) => state === "sending");
+        if (sending.length === 0 || !sending.every(({isUnchecked}) => isUnchecked)) return null;
+        return Math.min(...sending.map(({compared}) => compared));
     }
 
     /** From 0 to 1. */
@@ -230,7 +238,7 @@ export class UploadQueue extends EventTarget {
         const upload = {
             id: `upload-${this.#lastID += 1}`, file: null, path: null, size: 0, isNew: false, folderID: null,
             origin: null, isUnchecked: false, state: "waiting", sentBytes: 0, problem: null, attempts: 0, ending: null,
-            serverID: null, receivedBytes: 0, ...known,
+            serverID: null, receivedBytes: 0, compared: 0, ...known,
         };
         this.uploads.push(upload);
         this.counts[upload.state] += 1;
@@ -344,18 +352,18 @@ export class UploadQueue extends EventTarget {
     /** Begins again if the file that was chosen differs from the chunks that the server has. */
     async #check(upload, signal) {
         const {file, serverID, folderID, name} = upload;
-        const stopShowing = notify(`Comparing “${name}” with the part that has arrived…`, {kind: "busy"});
-        try {
-            if (serverID === null || !await hasChunksOf(file, serverID, signal)) {
-                // The old upload has reserved room that the new one may need.
-                await this.#discard(upload);
-                upload.path = `${folderID}/${name}`;
-                if (serverID !== null) notify(`“${name}” has changed, so all of it is sent again`);
-            }
-            upload.isUnchecked = false;
-        } finally {
-            stopShowing();
+        const onProgress = fraction => {
+            upload.compared = fraction;
+            this.#changed();
+        };
+        onProgress(0);
+        if (serverID === null || !await hasChunksOf(file, serverID, {signal, onProgress})) {
+            // The old upload has reserved room that the new one may need.
+            await this.#discard(upload);
+            upload.path = `${folderID}/${name}`;
+            if (serverID !== null) notify(`“${name}” has changed, so all of it is sent again`);
         }
+        upload.isUnchecked = false;
     }
 
     /** What can't be discarded now is shown when the page is opened again. */
@@ -418,5 +426,5 @@ const unreadable = "The file was changed or deleted on this device. Choose it ag
 
 async function isStored({file, path}) {
     const stored = await drive.find(path);
-    return isSame(file, stored, path.split("/").at(-1));
+    return isSame(file, stored, {name: path.split("/").at(-1)});
 }
