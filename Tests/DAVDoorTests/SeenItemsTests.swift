@@ -79,6 +79,17 @@ import Testing
         #expect(self.takesLast(self.outer, self.inner, Self.file(revision: 9)) == false)
     }
 
+    @Test func `an edge that has forgotten a part of the run gives no verdict`() throws {
+        let other = SeenItems.Device(named: "desktop".utf8, in: try #require(BucketName("ada")))
+        self.list(self.root, self.outer, self.inner)
+        for number in UInt64(100)..<40_000 {
+            self.seen.noteListing(of: Self.folder(number, change: 1), by: other)
+            // The client goes on in its top folder.
+            _ = self.seen.isListed([self.root.number], by: self.device)
+        }
+        #expect(self.takesLast(self.outer, self.inner, Self.file(revision: 9)) == nil)
+    }
+
     @Test func `the listings of an earlier run don't count`() {
         self.list(self.root, self.outer, self.inner, self.root)
         #expect(self.takesLast(self.outer, self.inner, Self.file(revision: 9)) == true)

@@ -78,28 +78,43 @@ package final class SeenItems: Sendable {
         let item: ItemNumber
     }
 
-    /// There are two caches, so that the transfers of a run can't evict its listings.
-    private struct Tables {
-        var listings = SieveCache<Key, Listing>(capacityBytes: 4 << 20)
-        var copies = SieveCache<Key, Copy>(capacityBytes: 8 << 20)
-        var listingCount: UInt64 = 0
+    /// The last listings. It forgets the oldest first, so it has all of a run if it has the first. With a gap, a folder that the
+    /// client has listed would count as complete.
+    private struct Listings {
+        private static let generationCount = 16_384
 
-        /// The last listing of the topmost folder that has one.
-        mutating func run(of device: Device, in lineage: [ItemNumber]) -> Listing? {
-            for item in lineage {
-                if let top = self.listings.value(for: Key(device: device, item: item)) {
-                    return top
-                }
+        private var recent: [Key: Listing] = [:]
+        private var older: [Key: Listing] = [:]
+        private var count: UInt64 = 0
+
+        subscript(key: Key) -> Listing? { self.recent[key] ?? self.older[key] }
+
+        mutating func add(_ folder: State, listedBy device: Device) {
+            if self.recent.count == Self.generationCount {
+                self.older = self.recent
+                self.recent = [:]
             }
-            return nil
+            self.count += 1
+            self.recent[Key(device: device, item: folder.number)] = Listing(
+                order: self.count, folder: folder)
         }
 
-        mutating func listing(of key: Key, in run: Listing) -> Listing? {
-            self.listings.value(for: key).flatMap { $0.order >= run.order ? $0 : nil }
+        /// The last listing of the topmost folder that has one.
+        func run(of device: Device, in lineage: [ItemNumber]) -> Listing? {
+            lineage.lazy.compactMap { self[Key(device: device, item: $0)] }.first
+        }
+
+        func listing(of key: Key, in run: Listing) -> Listing? {
+            self[key].flatMap { $0.order >= run.order ? $0 : nil }
         }
     }
 
-    /// An estimate, for the limits of the caches.
+    private struct Tables {
+        var listings = Listings()
+        var copies = SieveCache<Key, Copy>(capacityBytes: 8 << 20)
+    }
+
+    /// An estimate, for the limit of the cache.
     private static let entryBytes = 128
 
     private let tables = Mutex(Tables())
@@ -108,12 +123,7 @@ package final class SeenItems: Sendable {
 
     /// Notes that a client has listed a folder.
     package func noteListing(of folder: State, by device: Device) {
-        self.tables.withLock { tables in
-            tables.listingCount += 1
-            tables.listings.insert(
-                Listing(order: tables.listingCount, folder: folder),
-                for: Key(device: device, item: folder.number), sizeBytes: Self.entryBytes)
-        }
+        self.tables.withLock { $0.listings.add(folder, listedBy: device) }
     }
 
     /// Whether a client has listed a folder in its present run.
@@ -121,10 +131,11 @@ package final class SeenItems: Sendable {
     /// - Parameter lineage: the folders above it from the top down, and the folder.
     package func isListed(_ lineage: [ItemNumber], by device: Device) -> Bool {
         self.tables.withLock { tables in
-            guard let run = tables.run(of: device, in: lineage), let folder = lineage.last else {
+            guard let run = tables.listings.run(of: device, in: lineage), let folder = lineage.last
+            else {
                 return false
             }
-            return tables.listing(of: Key(device: device, item: folder), in: run) != nil
+            return tables.listings.listing(of: Key(device: device, item: folder), in: run) != nil
         }
     }
 
@@ -133,13 +144,13 @@ package final class SeenItems: Sendable {
     /// - Parameter lineage: the folders above the item from the top down, and the item.
     package func noteCopy(of item: State, at lineage: [ItemNumber], on device: Device) {
         self.tables.withLock { tables in
-            let run = tables.run(of: device, in: lineage)
+            let run = tables.listings.run(of: device, in: lineage)
             for number in lineage {
                 let key = Key(device: device, item: number)
                 var copy = tables.copies.peek(key) ?? Copy()
                 if number == item.number { copy.revision = max(copy.revision, item.revision) }
                 if let run, number != item.number || item.isFolder {
-                    if let listing = tables.listing(of: key, in: run) {
+                    if let listing = tables.listings.listing(of: key, in: run) {
                         copy.revision = max(copy.revision, listing.folder.revision)
                     } else {
                         copy.complete = max(copy.complete, run.folder.change)
@@ -155,9 +166,9 @@ package final class SeenItems: Sendable {
     /// - Parameter lineage: the folders above the item from the top down, and the item.
     package func verdict(on item: State, at lineage: [ItemNumber], for device: Device) -> Verdict? {
         let evidence = self.tables.withLock { (tables) -> Evidence? in
-            guard let run = tables.run(of: device, in: lineage) else { return nil }
+            guard let run = tables.listings.run(of: device, in: lineage) else { return nil }
             let changes = lineage.compactMap {
-                tables.listings.peek(Key(device: device, item: $0))?.folder.change
+                tables.listings[Key(device: device, item: $0)]?.folder.change
             }
             return Evidence(device: device, run: run, compared: changes.max() ?? run.folder.change)
         }
@@ -168,7 +179,7 @@ package final class SeenItems: Sendable {
     package func verdict(on item: State, from evidence: Evidence) -> Verdict {
         let key = Key(device: evidence.device, item: item.number)
         let (listing, copy) = self.tables.withLock {
-            ($0.listing(of: key, in: evidence.run), $0.copies.value(for: key) ?? Copy())
+            ($0.listings.listing(of: key, in: evidence.run), $0.copies.value(for: key) ?? Copy())
         }
         var complete = evidence.complete
         if item.isFolder, listing == nil { complete = max(complete, evidence.run.folder.change) }

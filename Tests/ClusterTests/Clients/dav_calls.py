@@ -402,19 +402,41 @@ def push():
 
 def file_replaces_folder():
     """A folder that has kept an unseen file makes room. Real clients often hang between these requests."""
-    top = f"{TREE}dora/replaced"
-    send("MKCOL", top, status=201)
-    send("MKCOL", f"{top}/notes", status=201)
-    send("PUT", f"{top}/notes/old", b"old", 201)
-    # An edge that has listed nothing can't know what the device has.
-    send("DELETE", f"{top}/notes", status=412, User_Agent="mirall/3.7.4")
-    for folder in f"{TREE}dora/", top, f"{top}/notes":
-        send("PROPFIND", folder, status=207, Depth="1", **DESKTOP)
-    send("PUT", f"{top}/notes/new", b"new", 201)
-    send("DELETE", f"{top}/notes", status=204, **DESKTOP)
-    send("PUT", f"{top}/notes", b"a file", 201, **DESKTOP)
-    (kept,) = (path for path in properties(top, ["d:getetag"], "1") if "conflicted" in path)
-    assert list(properties(kept, ["d:getetag"], "1")) == [kept, kept + "new"]
+    def put_whole(path):
+        send("PUT", path, b"a file", 201, **DESKTOP)
+
+    def put_in_chunks(path):
+        folder = "/remote.php/dav/uploads/dora/replacing"
+        send("MKCOL", folder, status=201, **DESKTOP)
+        send("PUT", f"{folder}/0", b"a file", 201, **DESKTOP)
+        send("MOVE", f"{folder}/.file", status=201, Destination=url + path, OC_Total_Length="6", **DESKTOP)
+
+    for put in put_whole, put_in_chunks:
+        top = f"{TREE}dora/{put.__name__}"
+        send("MKCOL", top, status=201)
+        send("MKCOL", f"{top}/notes", status=201)
+        send("PUT", f"{top}/notes/old", b"old", 201)
+        # An edge that has listed nothing can't know what the device has.
+        send("DELETE", f"{top}/notes", status=412, User_Agent="mirall/3.7.4")
+        for folder in f"{TREE}dora/", top, f"{top}/notes":
+            send("PROPFIND", folder, status=207, Depth="1", **DESKTOP)
+        send("PUT", f"{top}/notes/new", b"new", 201)
+        send("DELETE", f"{top}/notes", status=204, **DESKTOP)
+        put(f"{top}/notes")
+        assert send("GET", f"{top}/notes", status=200)[1] == b"a file"
+        (kept,) = (path for path in properties(top, ["d:getetag"], "1") if "conflicted" in path)
+        assert list(properties(kept, ["d:getetag"], "1")) == [kept, kept + "new"]
+
+
+def delayed_listing():
+    """After another status than 400, a desktop client would skip the folder for ever."""
+    operate("add", "gwen")
+
+    def guess(number, **agent):
+        answer, _ = send("PROPFIND", f"{TREE}gwen/", user="gwen", secret=f"guess {number}", Depth="1", **agent)
+        return answer.status
+
+    assert any(guess(number) == 429 and guess(-number, **DESKTOP) == 400 for number in range(1, 15))
 
 
 def conflict_copies():
@@ -455,5 +477,6 @@ def names(document, above=""):
 def check():
     stated = call("GET", "cloud/capabilities", User_Agent="mirall/99.0.0")["capabilities"]
     assert set(names(stated)) == set(FEATURES), set(names(stated)) ^ set(FEATURES)
-    for test in dict.fromkeys([*FEATURES.values(), pictures, tags, dates, unknown, file_replaces_folder]):
+    others = [pictures, tags, dates, unknown, file_replaces_folder, delayed_listing]
+    for test in dict.fromkeys([*FEATURES.values(), *others]):
         test()
