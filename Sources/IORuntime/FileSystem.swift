@@ -21,8 +21,8 @@ package protocol FileSystem: AnyObject, Sendable {
     func syncDirectory(_ path: String) throws(FileFault)
     /// Reads a pipe or a device to its end. Nil for anything else. Throws if there are more than `limit` bytes.
     func streamedContents(of path: String, limit: Int) throws(FileFault) -> [UInt8]?
-    /// Sets when a file was last modified.
     func makeExecutable(_ path: String) throws(FileFault)
+    /// Sets when a file was last modified.
     func setModified(_ path: String, to time: Timestamp) throws(FileFault)
     /// Bytes that the file system of `path` has, and has free for us.
     func space(_ path: String) throws(FileFault) -> (totalBytes: UInt64, freeBytes: UInt64)
