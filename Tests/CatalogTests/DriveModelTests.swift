@@ -97,7 +97,7 @@ import Testing
                 switch file {
                 case .stored: return nil
                 case .refused(let refusal): return refusal
-                case .bucketReplaced: throw DriveWorld.Refused()
+                case .bucketReplaced, .chunkCondemned: throw DriveWorld.Refused()
                 }
             }
         }

@@ -253,6 +253,28 @@ import Testing
         #expect(
             log.map { "\($0.action) \($0.name) \($0.count)" } == ["created a 3", "created ada 1"])
     }
+
+    @Test func `among files that come together, only the one whose chunk is too old is refused`()
+        throws
+    {
+        let world = try DriveWorld()
+        let times = [lately, nil, lately]
+        let files = zip(1..., times).map { (number: UInt64, sealed) in
+            PutFiles.File(
+                NewFile(size: 100, entityTag: tag("t")),
+                ObjectContent(
+                    .chunks([chunk(number)]), placedBy: LayoutVersion(1),
+                    sealedFor: world.sealedFor, oldestSealed: sealed),
+                to: path("\(number)"))
+        }
+        let outcomes = try world.send(PutFiles(files, in: world.drive, by: ada)).files
+        #expect(outcomes[1] == .chunkCondemned(chunk(2).name))
+        for number in UInt64(1)...3 {
+            let life = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?.life
+            #expect(life == (number == 2 ? nil : .referenced(1)))
+            #expect(try world.item(path("\(number)"))?.bytes == (number == 2 ? nil : 100))
+        }
+    }
 }
 
 extension CatalogGroup {

@@ -11,7 +11,7 @@ final class DriveWorld {
     let group: CatalogGroup
     let owner: PersonName
     var drive: BucketName { self.owner.drive }
-    private let sealedFor: VersionID
+    let sealedFor: VersionID
 
     init(
         _ group: CatalogGroup = CatalogGroup(), owner: PersonName = ada, quotaBytes: UInt64? = nil

@@ -1,6 +1,7 @@
 import Catalog
 import CatalogNames
 import ClusterClient
+import Documents
 import DriveAccess
 import IORuntime
 import Node
@@ -82,6 +83,32 @@ struct UploadStoryTests {
                 stage.cluster.restart(leader)
             }
             try await drive.checkUploads(6)
+        }
+    }
+}
+
+/// Small files that come together while machines die.
+struct ArchiveStoryTests {
+    @Test(arguments: [331, 332] as [UInt64])
+    func `an archive stores files of all sizes with their own bytes, whoever dies`(seed: UInt64)
+        throws
+    {
+        var settings = SimulatedClusterSettings()
+        settings.buckets.append(try #require(PersonName("ada")).drive)
+        try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
+            let drive = try await DriveStage(stage)
+            var random = SeededGenerator(seed: seed)
+            // In the command, in a chunk, and too large for a batch.
+            let sizes = (0..<60).map {
+                UInt64.random(in: 0...($0 % 10 == 0 ? 400_000 : 12_000), using: &random)
+            }
+            let leader = try await drive.leader()
+            leader.crash()
+            try await drive.storeArchive(sizes)
+            stage.cluster.restart(leader)
+            try await stage.simulator.loop.sleep(for: .seconds(30))
+            try await drive.leader().crash()
+            try await drive.checkArchive(sizes)
         }
     }
 }
@@ -242,6 +269,34 @@ private final class DriveStage {
             let size = UInt64(3 * Self.chunkBytes + round)
             #expect(state.sizes[name.description] == size)
             #expect(try await self.read(ItemPath([name])) == Self.content(size))
+        }
+    }
+
+    // MARK: Archives
+
+    /// Sends files that are named by their places, until a machine says that it has stored all.
+    func storeArchive(_ sizes: [UInt64]) async throws {
+        let files = sizes.enumerated().flatMap { place, size in
+            TarWriter.header(of: ArchiveEntry("\(place)", .file, sizeBytes: size))
+                + Self.content(size) + TarWriter.padding(after: size)
+        }
+        let person = self.person
+        let machine = try #require(self.stage.cluster.running.first)
+        try await self.stage.succeed {
+            await $0.ask(machine) { access, loop, _ throws(AccessFault) in
+                let upload = TarUpload(
+                    into: ItemPath([]), of: person.drive, by: Subject(person), DriveAccess(access),
+                    on: loop)
+                let (report, _) = await upload.run(BytesSource(files + TarWriter.end))
+                guard report.files == sizes.count else { throw .unavailable("\(report)") }
+            }
+        }
+    }
+
+    func checkArchive(_ sizes: [UInt64]) async throws {
+        for (place, size) in sizes.enumerated() {
+            let path = ItemPath([try #require(ItemName("\(place)"))])
+            #expect(try await self.read(path) == Self.content(size), "\(place)")
         }
     }
 

@@ -9,7 +9,7 @@ package struct PutFiles: Command {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
 
-    /// A file whose bytes the command carries. Folders of its path that are missing are made.
+    /// A file whose bytes the command carries, or names as chunks. Folders of its path that are missing are made.
     package struct File: Equatable, Sendable {
         package let path: ItemPath
         package let file: NewFile
@@ -44,6 +44,7 @@ package struct PutFiles: Command {
         case refused(DriveRefusal)
         /// See `PutObject.Outcome`.
         case bucketReplaced
+        case chunkCondemned(ChunkName)
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -77,7 +78,7 @@ package struct PutFiles: Command {
                 }
             case .driveRefused(let refusal): outcomes.append(.refused(refusal))
             case .bucketReplaced: outcomes.append(.bucketReplaced)
-            case .chunkCondemned: brokenInvariant("the files of a command have no chunks")
+            case .chunkCondemned(let name): outcomes.append(.chunkCondemned(name))
             }
         }
         try self.audit(folders, in: entry)
@@ -126,7 +127,7 @@ extension PutFiles.File: WireMessage {
         let at = reader.offset
         let file = try NewFile(from: &reader)
         let content = try ObjectContent(from: &reader)
-        guard content.manifest.isInline, content.allows(size: file.size) else {
+        guard content.allows(size: file.size) else {
             throw .invalid(field: "content of a file", offset: at)
         }
         self.init(file, content, to: path)
@@ -156,6 +157,7 @@ extension PutFiles.FileOutcome: WireMessage {
             }
         case .refused(let refusal): writer.write(tag: 2) { $0.write(refusal.rawValue) }
         case .bucketReplaced: writer.write(UInt8(3))
+        case .chunkCondemned(let name): writer.write(tag: 4) { $0.write(name) }
         }
     }
 
@@ -172,6 +174,7 @@ extension PutFiles.FileOutcome: WireMessage {
             }
             self = .refused(refusal)
         case 3: self = .bucketReplaced
+        case 4: self = .chunkCondemned(try ChunkName(from: &reader))
         default: throw .invalid(field: "outcome of a file", offset: at)
         }
     }

@@ -17,53 +17,95 @@ package struct FileBatch: Sendable {
         }
     }
 
-    private static let mostBytes = 128 << 10
+    /// The largest file that a batch takes.
+    package static let largestFileBytes = 256 << 10
+    /// The bytes are in memory until the command is answered.
+    private static let mostBytes = 512 << 10
+    /// Of the files that are so small that the command carries them.
+    private static let mostCarriedBytes = 128 << 10
 
     package private(set) var files: [File] = []
+    private let inlineBytes: Int
     private var sizeBytes = 0
+    private var carriedBytes = 0
 
-    package init() {}
+    package init(for drives: DriveAccess) { self.inlineBytes = drives.bytes.bodies.inlineBytes }
 
     package var isFull: Bool {
         self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.mostBytes
+            || self.carriedBytes >= Self.mostCarriedBytes
     }
 
-    /// Must not be full, and the file not larger than `DriveAccess.smallFileBytes`.
+    /// Must not be full, and the file not larger than `largestFileBytes`.
     package mutating func add(_ file: File) {
         self.files.append(file)
         self.sizeBytes += file.bytes.count
+        if file.bytes.count <= self.inlineBytes { self.carriedBytes += file.bytes.count }
     }
 }
 
 extension DriveAccess {
-    /// The size up to which files are stored together.
-    package var smallFileBytes: Int { self.bytes.bodies.inlineBytes }
+    /// Files of a batch that are on their way to the stores at the same time.
+    private static let bodiesAtOnce = 8
 
-    /// Stores files with the folders that they lack. Returns what became of each, in their order. What it throws holds
-    /// for all of them.
+    /// Stores files with the folders that they lack. Returns the name that each has got, or why it has none, in their order.
+    /// What it throws holds for all of them.
     package func store(
         _ batch: FileBatch, in drive: BucketName, by subject: LiveSubject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveFault) -> [PutFiles.FileOutcome] {
+    ) async throws(DriveFault) -> [Result<ItemName, DriveFault>] {
         let bucket = try await self.open(drive, deadline: deadline)
-        var files: [PutFiles.File] = []
-        for file in batch.files {
-            do throws(AccessFault) {
-                let (new, body) = try await self.write(
-                    BytesSource(file.bytes), StatedBody(sizeBytes: UInt64(file.bytes.count)),
-                    file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
-                guard case .row(.inline(let content)) = body.content else {
-                    throw .broken("a file of \(file.bytes.count) bytes has chunks")
-                }
-                files.append(PutFiles.File(new, content, to: file.path))
-            } catch { throw .access(error) }
-        }
+        let files = try await self.write(batch.files, in: bucket, on: loop, deadline: deadline)
         let outcome = try await self.submit(
             PutFiles(files, in: drive, by: try await subject.current(deadline: deadline)),
             deadline: deadline)
-        if outcome.files.contains(.bucketReplaced) {
-            throw .access(self.bytes.buckets.bucketReplaced(bucket))
+        return outcome.files.map { file in
+            switch file {
+            case .stored(_, let name, _): .success(name)
+            case .refused(let refusal): .failure(.refused(refusal))
+            case .bucketReplaced: .failure(.access(self.bytes.buckets.bucketReplaced(bucket)))
+            case .chunkCondemned: .failure(.access(self.bytes.bodies.commitCondemned()))
+            }
         }
-        return outcome.files
+    }
+
+    /// Stores the bytes of files, and returns what names them, in their order.
+    private func write(
+        _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
+    ) async throws(DriveFault) -> [PutFiles.File] {
+        var written = [PutFiles.File?](repeating: nil, count: files.count)
+        var fault: AccessFault?
+        await withTaskGroup(of: (Int, Result<PutFiles.File, AccessFault>).self) { group in
+            var waiting = files.enumerated().makeIterator()
+            func beginNext() {
+                guard fault == nil, let (place, file) = waiting.next() else { return }
+                group.addTask {
+                    (place, await self.write(file, in: bucket, on: loop, deadline: deadline))
+                }
+            }
+            for _ in 0..<Self.bodiesAtOnce { beginNext() }
+            while let (place, result) = await group.next() {
+                switch result {
+                case .success(let file): written[place] = file
+                case .failure(let error): fault = fault ?? error
+                }
+                beginNext()
+            }
+        }
+        if let fault { throw .access(fault) }
+        return written.compactMap(\.self)
+    }
+
+    private func write(
+        _ file: FileBatch.File, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
+    ) async -> Result<PutFiles.File, AccessFault> {
+        do throws(AccessFault) {
+            let (new, body) = try await self.write(
+                BytesSource(file.bytes), StatedBody(sizeBytes: UInt64(file.bytes.count)),
+                file.attributes, file.details, in: bucket, on: loop, deadline: deadline)
+            // A body this small becomes an upload only if it has waited long for memory.
+            guard case .row(let row) = body.content else { return .failure(.overloaded) }
+            return .success(PutFiles.File(new, row.content(in: bucket), to: file.path))
+        } catch { return .failure(error) }
     }
 }

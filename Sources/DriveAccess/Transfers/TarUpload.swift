@@ -42,10 +42,8 @@ package struct TarUpload: Sendable {
         case malformed(String)
     }
 
-    /// Larger files are stored while they arrive, one at a time.
-    private static let smallFileBytes: UInt64 = 256 << 10
-    /// Files, or batches of the smallest ones, that are stored at the same time.
-    private static let together = 32
+    /// Folders, or batches of files, that are stored at the same time. Larger files are stored while they arrive, one at a time.
+    private static let together = 16
     private static let stepTimeout: Duration = .seconds(60)
 
     private let drives: DriveAccess
@@ -71,7 +69,7 @@ package struct TarUpload: Sendable {
         let body = BlockBody(source)
         await withTaskGroup(of: [Stored].self) { group in
             var running = 0
-            var batch = Batch()
+            var batch = Batch(files: FileBatch(for: self.drives))
             func begin(_ work: @escaping @Sendable () async -> [Stored]) async {
                 if running == Self.together, let stored = await group.next() {
                     running -= 1
@@ -83,13 +81,13 @@ package struct TarUpload: Sendable {
             func beginBatch() async {
                 guard !batch.entries.isEmpty else { return }
                 let full = batch
-                batch = Batch()
+                batch = Batch(files: FileBatch(for: self.drives))
                 await begin { await self.store(full) }
             }
             do throws(Fault) {
                 var reader = TarReader()
                 while let entry = try await self.nextEntry(of: body, &reader, &report) {
-                    if entry.kind == .file, entry.sizeBytes > Self.smallFileBytes {
+                    if entry.kind == .file, entry.sizeBytes > FileBatch.largestFileBytes {
                         let part = BodyPart(body, entry.sizeBytes)
                         report.add([await self.store(entry, part)])
                         if let fault = part.fault { throw .body(fault) }
@@ -183,12 +181,12 @@ package struct TarUpload: Sendable {
     /// Small files that one command stores.
     private struct Batch: Sendable {
         var entries: [ArchiveEntry] = []
-        var files = FileBatch()
+        var files: FileBatch
     }
 
     /// Nil for what can't be stored with others.
     private func file(of entry: ArchiveEntry, _ bytes: [UInt8]) -> FileBatch.File? {
-        guard entry.kind != .folder, bytes.count <= self.drives.smallFileBytes,
+        guard entry.kind != .folder, bytes.count <= FileBatch.largestFileBytes,
             let path = self.path(of: entry)
         else { return nil }
         var file = FileBatch.File(bytes, to: path)
@@ -210,13 +208,10 @@ package struct TarUpload: Sendable {
             return zip(zip(batch.entries, batch.files.files), outcomes).map { sent, outcome in
                 let (entry, file) = sent
                 switch outcome {
-                case .stored(_, let name, _) where name != file.path.names.last:
-                    return Stored(entry: entry, fault: .replaced(name))
-                case .stored: return Stored(entry: entry, fault: nil)
-                case .refused(let refusal):
-                    return Stored(entry: entry, fault: .fault(.refused(refusal)))
-                case .bucketReplaced:
-                    return Stored(entry: entry, fault: .fault(.refused(.noSuchDrive)))
+                case .success(let name):
+                    let isOther = name != file.path.names.last
+                    return Stored(entry: entry, fault: isOther ? .replaced(name) : nil)
+                case .failure(let fault): return Stored(entry: entry, fault: .fault(fault))
                 }
             }
         } catch { return batch.entries.map { Stored(entry: $0, fault: .fault(error)) } }

@@ -51,4 +51,12 @@ package enum BodyRow: Sendable {
     case inline(ObjectContent)
     /// At most `CatalogLimits.chunksPerRow`.
     case chunks([StoredChunk])
+
+    /// For a command that names several bodies. None of their chunks may be shared: nobody stores one again that was condemned.
+    package func content(in bucket: OpenBucket) -> ObjectContent {
+        switch self {
+        case .inline(let content): content
+        case .chunks(let chunks): ObjectContent(chunks, sealedFor: bucket.bucket.version)
+        }
+    }
 }
