@@ -1,6 +1,7 @@
 import Catalog
 import CatalogNames
 import OrderedStorage
+import Placement
 import Primitives
 import Testing
 
