@@ -26,8 +26,6 @@ package struct DriveFile: Equatable, Sendable {
     package let version: String?
     /// The SHA-256 of the SHA-256s of each 4 MiB, in hexadecimal; nil if it is unknown.
     package let contentHash: String?
-    /// When a file was modified on the machine that it came from; nil for a folder.
-    let modified: Timestamp?
 
     /// Nil if a member is missing.
     init?(_ value: JSONValue) {
@@ -47,11 +45,6 @@ package struct DriveFile: Equatable, Sendable {
         self.isDeleted = value["status"]?.text == "deleted"
         self.version = value["version_id"]?.text
         self.contentHash = value["content_hash"]?.text
-        self.modified = value["modified_at"].flatMap(Self.time)
-    }
-
-    static func time(_ value: JSONValue) -> Timestamp? {
-        value.text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }
     }
 
     /// A number, or a text if a script could not hold it exactly.

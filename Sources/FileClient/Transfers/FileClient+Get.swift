@@ -19,20 +19,15 @@ extension FileClient {
             if ArchiveDownload.suits(file, options), try await self.isFree(directory) {
                 let archive = ArchiveDownload(
                     client: self, path: path, directory: directory, progress: progress,
-                    report: report, keepsTimes: options.keepsTimes)
+                    report: report)
                 let (files, isWhole) = try await archive.run()
                 guard !isWhole else { return progress.foundAll() }
                 done = files
             }
         }
         let there = done
-        let choose: @Sendable ([ListedObject]) async -> [ListedObject] = { objects in
-            guard options.trustsTimes, there.isEmpty else { return objects }
-            return await self.changed(among: objects, askedFor: path, in: directory, progress)
-        }
         try await self.forEachObject(
-            at: path, options.filter, progress, report: report, needsHashes: options.skipsSame,
-            choosing: choose
+            at: path, options.filter, progress, report: report, needsHashes: options.skipsSame
         ) { object async throws(FileClientFault) in
             guard !there.contains(object.key) else {
                 return progress.leftOut(bytes: object.sizeBytes)
@@ -40,30 +35,6 @@ extension FileClient {
             let isBrought = try await self.get(
                 object, askedFor: path, into: directory, options, progress)
             if isBrought { progress.finished() }
-        }
-    }
-
-    /// Counts the objects whose files have their size and time in `progress`, and returns the others.
-    private func changed(
-        among objects: [ListedObject], askedFor path: RemotePath, in directory: String,
-        _ progress: TransferProgress
-    ) async -> [ListedObject] {
-        let files = self.environment.files
-        return await self.environment.blocking(.disk) {
-            objects.filter { object in
-                do {
-                    guard object.modified != nil,
-                        case .file(let name) = try DownloadName.place(
-                            of: object.key, askedFor: path),
-                        object.stamp.isStamp(ofFile: try files.status("\(directory)/\(name)"))
-                    else { return true }
-                } catch {
-                    // The transfer reports what is wrong with the name or the file.
-                    return true
-                }
-                progress.foundSame(bytes: object.sizeBytes)
-                return false
-            }
         }
     }
 
@@ -117,14 +88,11 @@ extension FileClient {
         switch place {
         case .file(let name):
             // Without this, each file needs a request that tells its checksum.
-            if options.skipsSame, let hash = object.contentHash,
+            if options.skipsSame, !options.keepsTimes, let hash = object.contentHash,
                 let check = ContentCheck(hash, sizeBytes: object.sizeBytes),
                 try await check.isContent(
                     ofFile: "\(directory)/\(name)", sizeBytes: object.sizeBytes, self.environment)
             {
-                if options.keepsTimes {
-                    try await self.setModified("\(directory)/\(name)", to: object.modified)
-                }
                 progress.foundSame(bytes: object.sizeBytes)
                 return false
             }
@@ -152,7 +120,7 @@ extension FileClient {
         guard let facts = try await self.objects.facts(remote) else { throw .nothingThere(remote) }
         let path = "\(directory)/\(name)"
         if options.skipsSame, try await self.isSame(path, as: facts, options) {
-            if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
+            if options.keepsTimes { try await self.setModified(path, by: facts) }
             progress.foundSame(bytes: facts.sizeBytes)
             return false
         }
@@ -169,7 +137,7 @@ extension FileClient {
         if options.verifies, try await !facts.isContent(ofFile: path, self.environment) {
             throw .differs(path: path, remote)
         }
-        if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
+        if options.keepsTimes { try await self.setModified(path, by: facts) }
         return true
     }
 
@@ -178,9 +146,6 @@ extension FileClient {
     private func isSame(
         _ path: String, as object: ObjectFacts, _ options: TransferOptions
     ) async throws(FileClientFault) -> Bool {
-        if options.trustsTimes, object.stamp.isStamp(ofFile: try await self.status(of: path)) {
-            return true
-        }
         guard object.check.isNone, options.keepsTimes else {
             return try await object.isContent(ofFile: path, self.environment)
         }
@@ -190,9 +155,9 @@ extension FileClient {
     }
 
     private func setModified(
-        _ path: String, to time: Timestamp?
+        _ path: String, by object: ObjectFacts
     ) async throws(FileClientFault) {
-        guard let time, try await self.status(of: path)?.modified != time else {
+        guard let time = object.modified, try await self.status(of: path)?.modified != time else {
             return
         }
         let files = self.environment.files

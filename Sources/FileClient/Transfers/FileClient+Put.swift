@@ -34,10 +34,8 @@ extension FileClient {
         var uploads = plan.uploads
         var unknown: [PlannedUpload] = []
         if destination.home != .bucket, options.skipsSame {
-            let verdict = await SameFiles(
-                client: self, destination: destination, trustsTimes: options.trustsTimes
-            )
-            .leavingOut(uploads, progress, until: stop)
+            let verdict = await SameFiles(client: self, destination: destination)
+                .leavingOut(uploads, progress, until: stop)
             (uploads, unknown) = (verdict.new, verdict.unknown)
         }
         if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.fault == nil {
@@ -83,13 +81,11 @@ extension FileClient {
         _ upload: PlannedUpload, as object: RemotePath, _ options: TransferOptions,
         _ progress: TransferProgress
     ) async throws(FileClientFault) -> Bool {
-        if options.skipsSame, let facts = try await self.objects.facts(object) {
-            var isSame = options.trustsTimes && facts.stamp.isStamp(ofFile: upload.stamp)
-            if !isSame { isSame = try await facts.isContent(ofFile: upload.path, self.environment) }
-            if isSame {
-                progress.foundSame(bytes: facts.sizeBytes)
-                return false
-            }
+        if options.skipsSame, let facts = try await self.objects.facts(object),
+            try await facts.isContent(ofFile: upload.path, self.environment)
+        {
+            progress.foundSame(bytes: facts.sizeBytes)
+            return false
         }
         try await self.put(
             upload.path, as: object, keepsTime: options.keepsTimes, progress: progress)

@@ -15,7 +15,6 @@ struct FolderWalk {
         /// Nil if the name is not UTF-8, so that the file cannot be opened by it.
         let kind: FileKind?
         let sizeBytes: UInt64
-        var modified: Timestamp?
     }
 
     /// The plan for all sources. Throws if a source is neither a file nor a folder. Reports and
@@ -40,7 +39,7 @@ struct FolderWalk {
             } else if let entry = try await self.entry(at: source) {
                 guard self.filter.wants(UploadPlan.lastComponent(of: source)) else { continue }
                 try Self.planned { () throws(UploadPlan.Refusal) in
-                    try plan.add(file: source, sizeBytes: entry.sizeBytes, modified: entry.modified)
+                    try plan.add(file: source, sizeBytes: entry.sizeBytes)
                 }
             } else {
                 throw .noSuchFile(path: source)
@@ -71,7 +70,7 @@ struct FolderWalk {
                     try Self.planned { () throws(UploadPlan.Refusal) in
                         try plan.add(
                             fileInFolder: relative, path: base + relative,
-                            sizeBytes: entry.sizeBytes, modified: entry.modified)
+                            sizeBytes: entry.sizeBytes)
                     }
                 case .symbolicLink?, .special?:
                     guard let kind = entry.kind, self.filter.wants(relative) else { continue }
@@ -125,7 +124,7 @@ struct FolderWalk {
         guard let kind = try files.kind(path) else { return nil }
         guard kind == .file else { return Entry(name: name, kind: kind, sizeBytes: 0) }
         guard let status = try files.status(path) else { return nil }
-        return Entry(name: name, kind: kind, sizeBytes: status.sizeBytes, modified: status.modified)
+        return Entry(name: name, kind: kind, sizeBytes: status.sizeBytes)
     }
 
     private func blocking<Value: Sendable>(

@@ -9,8 +9,6 @@ struct SameFiles {
     let client: FileClient
     /// Of the uploads.
     let destination: RemotePath
-    /// See `TransferOptions.trustsTimes`.
-    let trustsTimes: Bool
 
     /// In a folder that gets fewer files, each of them has a request of its own: the folder may have many others.
     private static let leastFiles = 4
@@ -61,11 +59,6 @@ struct SameFiles {
                 verdict.new.append(upload)
                 continue
             }
-            let stamp = FileStamp(sizeBytes: file.sizeBytes, modified: file.modified)
-            if self.trustsTimes, stamp.isStamp(ofFile: upload.stamp) {
-                progress.foundSame(bytes: file.sizeBytes)
-                continue
-            }
             guard let hash = file.contentHash,
                 let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
             else {
@@ -99,7 +92,6 @@ extension DriveClient {
         let sizeBytes: UInt64
         /// See `DriveFile.contentHash`.
         let contentHash: String?
-        let modified: Timestamp?
     }
 
     /// Names that differ only in case, or in how they write a letter with an accent, are one name in a drive.
@@ -108,7 +100,7 @@ extension DriveClient {
     /// The files in a folder, by their folded names. Nil if this is no folder, or if an edge of an older release has
     /// answered.
     func hashes(inFolder path: String) async throws(FileClientFault) -> [String: HashedFile]? {
-        let fields = ("fields", "name,kind,size,content_hash,modified_at")
+        let fields = ("fields", "name,kind,size,content_hash")
         var files: [String: HashedFile] = [:]
         var page: JSONValue?
         let folder: JSONValue?
@@ -128,8 +120,7 @@ extension DriveClient {
                 }
                 files[Self.folded(name)] = HashedFile(
                     sizeBytes: entry["size"].flatMap(DriveFile.size) ?? 0,
-                    contentHash: entry["content_hash"]?.text,
-                    modified: entry["modified_at"].flatMap(DriveFile.time))
+                    contentHash: entry["content_hash"]?.text)
             }
             guard let cursor = known["next_cursor"]?.text else { return files }
             page = JSONValue(

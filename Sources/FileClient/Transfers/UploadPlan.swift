@@ -6,14 +6,11 @@ package struct PlannedUpload: Hashable, Sendable {
     package let key: String
     /// When the plan was made.
     package let sizeBytes: UInt64
-    /// When the plan was made; nil if the plan doesn't say.
-    package let modified: Timestamp?
 
-    package init(path: String, key: String, sizeBytes: UInt64, modified: Timestamp? = nil) {
+    package init(path: String, key: String, sizeBytes: UInt64) {
         self.path = path
         self.key = key
         self.sizeBytes = sizeBytes
-        self.modified = modified
     }
 }
 
@@ -44,25 +41,23 @@ package struct UploadPlan: Sendable {
 
     /// Adds a file that the user named. It keeps its name below the destination. If it is the only
     /// source and the destination does not end in `/`, the destination is its key.
-    package mutating func add(file path: String, sizeBytes: UInt64, modified: Timestamp? = nil)
-        throws(Refusal)
-    {
+    package mutating func add(file path: String, sizeBytes: UInt64) throws(Refusal) {
         let takesKey =
             self.isSingleFile && !self.destination.isBucket && !self.destination.isFolder
         let key =
             takesKey
             ? self.destination.key : self.destination.folderPrefix + Self.lastComponent(of: path)
-        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
+        try self.add(path: path, key: key, sizeBytes: sizeBytes)
     }
 
     /// Adds a file from a folder that the user named. The folder's own name is not in the key.
     ///
     /// - Parameter relative: the file's path in the folder.
     package mutating func add(
-        fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil
+        fileInFolder relative: String, path: String, sizeBytes: UInt64
     ) throws(Refusal) {
-        let key = self.destination.folderPrefix + relative
-        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
+        try self.add(
+            path: path, key: self.destination.folderPrefix + relative, sizeBytes: sizeBytes)
     }
 
     /// - Parameter relative: the folder's path in the folder that the user named, with a slash at its end.
@@ -70,8 +65,7 @@ package struct UploadPlan: Sendable {
         self.folders.append(self.destination.folderPrefix + relative)
     }
 
-    private mutating func add(_ upload: PlannedUpload) throws(Refusal) {
-        let (path, key) = (upload.path, upload.key)
+    private mutating func add(path: String, key: String, sizeBytes: UInt64) throws(Refusal) {
         guard !key.isEmpty, key.utf8.last != .slash else { throw .unusableName(path: path) }
         guard key.utf8.count <= RemotePath.keyLimitBytes else {
             throw .keyTooLong(path: path, sizeBytes: key.utf8.count)
@@ -82,8 +76,8 @@ package struct UploadPlan: Sendable {
             throw .sameKey(key, first: first, second: path)
         }
         self.pathsByKeyBytes[bytes] = path
-        self.uploads.append(upload)
-        self.totalBytes += upload.sizeBytes
+        self.uploads.append(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes))
+        self.totalBytes += sizeBytes
     }
 
     /// Pairs of files whose keys are one name in a drive: they differ only in case, or in how accents are written.

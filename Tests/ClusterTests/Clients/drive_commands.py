@@ -322,29 +322,6 @@ assert "stored 5 files" in said and "296 were the same" in said, said
 said = ada.run("get", "--skip-same", "ada/tree", f"{ada.home}/back", says=True)
 assert "fetched 5 files" in said and "296 were the same" in said, said
 assert tree(f"{ada.home}/back") == tree(source)
-kept = f"{ada.home}/kept"
-assert "fetched 301 files" in ada.run("get", "--skip-unchanged", "ada/tree", kept, says=True)
-# This copy has other times, so the first run reads it.
-assert "301 were the same" in ada.run("get", "--skip-unchanged", "ada/tree", f"{ada.home}/back", says=True)
-
-
-def scramble(path, keeps_time):
-    """Gives a file other bytes of the same number."""
-    before = os.stat(path)
-    with open(path, "wb") as file:
-        file.write(os.urandom(before.st_size))
-    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns + (0 if keeps_time else 2 * 10**9)))
-
-
-hidden, edited = (f"folder {number % 7}/{'é' * 60}/{number}.txt" for number in (100, 101))
-for command, folder in ("get", kept), ("get", f"{ada.home}/back"), ("put", source):
-    scramble(f"{folder}/{hidden}", keeps_time=True)
-    scramble(f"{folder}/{edited}", keeps_time=False)
-    places = (folder, "ada/tree") if command == "put" else ("ada/tree", folder)
-    for option in "--skip-unchanged", "--skip-same":
-        said = ada.run(command, option, *places, says=True)
-        assert " 1 file" in said and "300 were the same" in said, (command, option, said)
-    assert tree(folder) == tree(source)
 ada.run("get", "--quiet", "--verify", "ada/tree", f"{ada.home}/verified")
 assert tree(f"{ada.home}/verified") == tree(source)
 for path, runs in (("larger", True), ("folder 0/" + "é" * 60 + "/0.txt", True),
