@@ -45,8 +45,8 @@ final class TestDirectory: Sendable {
             for name in try files.contentsOfDirectory(atPath: directory) where name != "LOCK" {
                 do {
                     try files.copyItem(atPath: "\(directory)/\(name)", toPath: "\(copy)/\(name)")
-                } catch CocoaError.fileReadNoSuchFile {
-                    // A file that the manifest no longer names.
+                } catch CocoaError.fileReadNoSuchFile, CocoaError.fileNoSuchFile {
+                    // A file that the manifest no longer names. The error depends on when it went.
                 }
             }
             if try Self.manifest(of: directory) == before { return copy }
