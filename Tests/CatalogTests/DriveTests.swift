@@ -4,6 +4,7 @@ import OrderedStorage
 import Placement
 import Primitives
 import Testing
+import Wire
 
 @Suite struct DriveTests {
     @Test func `a renamed folder keeps everything below it, and costs the same whatever that is`()
@@ -268,8 +269,15 @@ import Testing
                     sealedFor: world.sealedFor, oldestSealed: sealed),
                 to: path("\(number)"))
         }
-        let outcomes = try world.send(PutFiles(files, in: world.drive, by: ada)).files
-        #expect(outcomes[1] == .chunkCondemned(chunk(2).name))
+        let put = PutFiles(files, in: world.drive, by: ada)
+        let outcome = try world.send(put)
+        #expect(outcome.files[1] == .chunkCondemned(chunk(2).name))
+        let command = CatalogFormatTests.command(AnyCommand(put))
+        #expect(try CatalogCommand(decoding: command.encoded) == command)
+        var writer = ByteWriter()
+        CommandResult.write([CommandResult(outcome)], into: &writer)
+        var reader = ByteReader(writer.bytes)
+        #expect(try CommandResult.readAll(from: &reader, limit: 1) == [CommandResult(outcome)])
         for number in UInt64(1)...3 {
             let life = try world.group.view.chunk(chunk(number).name, in: world.drive.slot)?.life
             #expect(life == (number == 2 ? nil : .referenced(1)))

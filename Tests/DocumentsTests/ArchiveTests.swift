@@ -57,6 +57,23 @@ import Testing
         #expect(throws: TarReader.Fault.self) { try reader.read(header: block) }
     }
 
+    @Test(
+        arguments: [
+            ([UInt8](repeating: 0xff, count: 9) + [0xfe, 0xae, 0x80], -86_400),
+            ([0x80, 0, 0, 0, 0x7f, 0, 0, 0, 0, 0, 0, 0], 9_223_372_036),
+        ] as [([UInt8], Int64)])
+    func `a binary time of GNU tar may be before 1970, and does not overflow`(
+        field: [UInt8], seconds: Int64
+    ) throws {
+        var block = TarWriter.header(of: ArchiveEntry("a", .file))
+        block.replaceSubrange(136..<156, with: field + Array("        ".utf8))
+        let sum = String(block.reduce(0) { $0 + Int($1) }, radix: 8).utf8
+        block.replaceSubrange(148..<148 + sum.count, with: sum)
+        var reader = TarReader()
+        let entry = ArchiveEntry("a", .file, modifiedNanoseconds: seconds * 1_000_000_000)
+        #expect(try reader.read(header: block) == .entry(entry))
+    }
+
     @Test func `a zip archive says where each file will be before it is read`() {
         var layout = ZipLayout()
         for (entry, bytes) in Self.entries where entry.path != "link" {

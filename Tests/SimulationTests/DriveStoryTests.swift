@@ -111,6 +111,17 @@ struct ArchiveStoryTests {
             try await drive.checkArchive(sizes)
         }
     }
+
+    @Test func `of two entries with one name the later is on top`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.buckets.append(try #require(PersonName("ada")).drive)
+        try Stage(seed: 333, settings).tell(within: .seconds(900)) { stage in
+            let drive = try await DriveStage(stage)
+            // A large file would overtake the small ones that wait in a batch.
+            try await drive.storeArchive([10, 20_000, 400_000, 300_000], names: 2)
+            try await drive.checkArchive([400_000, 300_000])
+        }
+    }
 }
 
 /// A person's drive, beside the plain tree that it must agree with.
@@ -275,9 +286,11 @@ private final class DriveStage {
     // MARK: Archives
 
     /// Sends files that are named by their places, until a machine says that it has stored all.
-    func storeArchive(_ sizes: [UInt64]) async throws {
+    ///
+    /// - Parameter names: after so many files the names begin again.
+    func storeArchive(_ sizes: [UInt64], names: Int = .max) async throws {
         let files = sizes.enumerated().flatMap { place, size in
-            TarWriter.header(of: ArchiveEntry("\(place)", .file, sizeBytes: size))
+            TarWriter.header(of: ArchiveEntry("\(place % names)", .file, sizeBytes: size))
                 + Self.content(size) + TarWriter.padding(after: size)
         }
         let person = self.person

@@ -74,11 +74,10 @@ package struct TarReader: Sendable {
         }
         var entry = ArchiveEntry(Self.plain(path), kind, sizeBytes: kind == .file ? size : 0)
         entry.isExecutable = kind == .file && (Self.number(block[100..<108]) ?? 0) & 0o100 != 0
-        let seconds = Int64(clamping: Self.number(block[136..<148]) ?? 0)
         entry.modifiedNanoseconds =
             self.details["mtime"].flatMap {
                 Timestamp.nanoseconds(ofDecimalSeconds: String(decoding: $0, as: UTF8.self))
-            } ?? seconds.multipliedReportingOverflow(by: 1_000_000_000).partialValue
+            } ?? Self.seconds(block[136..<148]) * 1_000_000_000
         entry.contentHash = self.details[TarWriter.contentHashKeyword].flatMap {
             Hex.decode(String(decoding: $0, as: UTF8.self))
         }
@@ -127,6 +126,15 @@ package struct TarReader: Sendable {
 
     private static func text(_ field: ArraySlice<UInt8>) -> [UInt8] {
         Array(field.prefix { $0 != 0 })
+    }
+
+    /// A time, limited to what 64 bits hold as nanoseconds. GNU tar writes those before 1970 in two's complement.
+    private static func seconds(_ field: ArraySlice<UInt8>) -> Int64 {
+        let seconds =
+            field.first == 0xff
+            ? field.suffix(8).reduce(Int64(0)) { $0 << 8 | Int64($1) }
+            : Int64(clamping: Self.number(field) ?? 0)
+        return min(max(seconds, .min / 1_000_000_000), .max / 1_000_000_000)
     }
 
     /// Octal digits, or a binary number whose first bit is set (GNU tar). An empty field is 0.

@@ -5,6 +5,8 @@ import ObjectAccess
 import Primitives
 
 /// Stores the files of a tar archive while it arrives. Small files are stored by the hundred.
+///
+/// If a path comes twice, as after `tar --append`, the later entry becomes the newer version.
 package struct TarUpload: Sendable {
     package struct Report: Equatable, Sendable {
         package var files = 0
@@ -70,11 +72,20 @@ package struct TarUpload: Sendable {
         await withTaskGroup(of: [Stored].self) { group in
             var running = 0
             var batch = Batch(files: FileBatch(for: self.drives))
-            func begin(_ work: @escaping @Sendable () async -> [Stored]) async {
-                if running == Self.together, let stored = await group.next() {
+            // The folded paths of the entries that are read and not yet stored.
+            var pending: Set<[UInt8]> = []
+            func record(_ stored: [Stored]) {
+                for one in stored { pending.remove(ItemName.folded(one.entry.path)) }
+                report.add(stored)
+            }
+            func wait(untilRunning most: Int) async {
+                while running > most, let stored = await group.next() {
                     running -= 1
-                    report.add(stored)
+                    record(stored)
                 }
+            }
+            func begin(_ work: @escaping @Sendable () async -> [Stored]) async {
+                await wait(untilRunning: Self.together - 1)
                 running += 1
                 group.addTask { await work() }
             }
@@ -87,9 +98,15 @@ package struct TarUpload: Sendable {
             do throws(Fault) {
                 var reader = TarReader()
                 while let entry = try await self.nextEntry(of: body, &reader, &report) {
+                    let key = ItemName.folded(entry.path)
+                    if pending.contains(key) {
+                        await beginBatch()
+                        await wait(untilRunning: 0)
+                    }
+                    pending.insert(key)
                     if entry.kind == .file, entry.sizeBytes > FileBatch.largestFileBytes {
                         let part = BodyPart(body, entry.sizeBytes)
-                        report.add([await self.store(entry, part)])
+                        record([await self.store(entry, part)])
                         if let fault = part.fault { throw .body(fault) }
                         try await body.skip(part.leftBytes)
                     } else {
@@ -111,7 +128,7 @@ package struct TarUpload: Sendable {
                 }
             } catch { fault = error }
             await beginBatch()
-            while let stored = await group.next() { report.add(stored) }
+            await wait(untilRunning: 0)
         }
         return (report, fault)
     }
@@ -184,7 +201,7 @@ package struct TarUpload: Sendable {
         var files: FileBatch
     }
 
-    /// Nil for what can't be stored with others.
+    /// Nil for what can't be stored with others. The target of a link may be too long.
     private func file(of entry: ArchiveEntry, _ bytes: [UInt8]) -> FileBatch.File? {
         guard entry.kind != .folder, bytes.count <= FileBatch.largestFileBytes,
             let path = self.path(of: entry)
