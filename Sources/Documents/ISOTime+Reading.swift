@@ -28,8 +28,8 @@ extension ISOTime {
         if rest.first == UInt8(ascii: ".") {
             let digits = rest.dropFirst().prefix { (0x30...0x39).contains($0) }
             guard !digits.isEmpty else { return nil }
-            let nine = digits.prefix(9) + Array(repeating: 0x30, count: max(0, 9 - digits.count))
-            fraction = nine.reduce(0) { $0 * 10 + Int64($1 - 0x30) }
+            fraction = digits.prefix(9).reduce(0) { $0 * 10 + Int64($1 - 0x30) }
+            for _ in min(digits.count, 9)..<9 { fraction *= 10 }
             rest = rest.dropFirst(digits.count + 1)
         }
         var offsetMinutes = 0

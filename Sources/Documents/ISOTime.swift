@@ -12,6 +12,19 @@ package enum ISOTime {
         return String(decoding: text, as: UTF8.self)
     }
 
+    /// `2026-11-20T09:00:00.123456789Z`, for nanoseconds since 1970.
+    package static func text(nanoseconds: Int64) -> String {
+        var (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
+        if rest < 0 { (seconds, rest) = (seconds - 1, rest + 1_000_000_000) }
+        var text = Self.seconds(CalendarTime(Timestamp(milliseconds: seconds * 1_000)))
+        text.append(UInt8(ascii: "."))
+        for unit: Int64 in [1_000_000, 1_000, 1] {
+            Self.write(Int(rest / unit % 1_000), 3, to: &text)
+        }
+        text.append(UInt8(ascii: "Z"))
+        return String(decoding: text, as: UTF8.self)
+    }
+
     /// `2026-11-20T09:00:00Z`.
     package static func textInSeconds(_ time: Timestamp) -> String {
         String(decoding: Self.seconds(CalendarTime(time)) + [UInt8(ascii: "Z")], as: UTF8.self)
@@ -19,7 +32,7 @@ package enum ISOTime {
 
     private static func seconds(_ at: CalendarTime) -> [UInt8] {
         var text: [UInt8] = []
-        text.reserveCapacity(24)
+        text.reserveCapacity(30)
         Self.write(at.year, 4, to: &text)
         for (mark, number) in [
             ("-", at.month), ("-", at.day), ("T", at.hour), (":", at.minute), (":", at.second),

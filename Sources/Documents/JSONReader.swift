@@ -16,6 +16,8 @@ private struct JSONReader {
     private static let depthLimit = 16
     /// A value takes some fifty bytes of memory, and two of the document.
     private static let valueLimit = 1 << 20
+    /// Comparing so many names costs less than hashing them.
+    private static let fewMembers = 16
 
     private let bytes: [UInt8]
     private var position = 0
@@ -55,7 +57,11 @@ private struct JSONReader {
             guard let name = reader.readText(), reader.takeMark(UInt8(ascii: ":")),
                 let value = reader.readValue(depth: depth + 1)
             else { return false }
-            members.append(JSONValue.Member(name, value))
+            defer { members.append(JSONValue.Member(name, value)) }
+            guard members.count >= Self.fewMembers else {
+                return !members.contains { $0.name == name }
+            }
+            if names.isEmpty { names = Set(members.map(\.name)) }
             return names.insert(name).inserted
         }
         return isWhole ? .object(members) : nil
@@ -113,7 +119,16 @@ private struct JSONReader {
 
     private mutating func readText() -> String? {
         guard self.takeMark(UInt8(ascii: "\"")) else { return nil }
-        var text: [UInt8] = []
+        // Most texts have no escapes, and need no buffer.
+        let plain = self.bytes[self.position...].prefix {
+            $0 >= 0x20 && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+        }
+        self.position = plain.endIndex
+        if self.position < self.bytes.count, self.bytes[self.position] == UInt8(ascii: "\"") {
+            self.position += 1
+            return String(validating: plain, as: UTF8.self)
+        }
+        var text = Array(plain)
         while self.position < self.bytes.count {
             let byte = self.bytes[self.position]
             self.position += 1
@@ -185,8 +200,11 @@ private struct JSONReader {
     }
 
     private mutating func skipBlanks() {
-        while self.position < self.bytes.count,
-            [0x20, 0x09, 0x0a, 0x0d].contains(self.bytes[self.position])
-        { self.position += 1 }
+        while self.position < self.bytes.count {
+            switch self.bytes[self.position] {
+            case 0x20, 0x09, 0x0a, 0x0d: self.position += 1
+            default: return
+            }
+        }
     }
 }

@@ -11,6 +11,7 @@ import Testing
         ] as [(String, Int64)])
     func `a time is read to the nanosecond`(text: String, nanoseconds: Int64) {
         #expect(ISOTime.nanoseconds(of: text) == nanoseconds)
+        #expect(ISOTime.nanoseconds(of: ISOTime.text(nanoseconds: nanoseconds)) == nanoseconds)
     }
 
     @Test(arguments: [

@@ -29,6 +29,13 @@ import Testing
         #expect(Self.read(text) == nil)
     }
 
+    @Test(arguments: [1, 16, 17, 40])
+    func `a name that comes twice is found among any number of others`(count: Int) {
+        let members = (0..<count).map { #""\#($0)":1"# }.joined(separator: ",")
+        #expect(Self.read("{\(members)}")?.names?.count == count)
+        for twice in 0..<count { #expect(Self.read(#"{\#(members),"\#(twice)":2}"#) == nil) }
+    }
+
     @Test func `depth is bounded`() {
         #expect(Self.read(String(repeating: "[", count: 100_000)) == nil)
         #expect(Self.read("[[[[[[[[]]]]]]]]") != nil)

@@ -125,14 +125,3 @@ extension JSONValue {
         number <= 1 << 53 ? .integer(number) : .text(String(number))
     }
 }
-
-extension ISOTime {
-    static func text(nanoseconds: Int64) -> String {
-        let (seconds, rest) = nanoseconds.quotientAndRemainder(dividingBy: 1_000_000_000)
-        let isBefore = rest < 0
-        let whole = Timestamp(milliseconds: (isBefore ? seconds - 1 : seconds) * 1_000)
-        let fraction = String(isBefore ? rest + 1_000_000_000 : rest)
-        let digits = String(repeating: "0", count: 9 - fraction.utf8.count) + fraction
-        return "\(self.textInSeconds(whole).dropLast()).\(digits)Z"
-    }
-}
