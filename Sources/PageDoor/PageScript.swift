@@ -36,7 +36,10 @@ package struct PageScript {
                 return use(path);
             };
             """
+        // With the first line V8 compiles all functions while they arrive, and not on the main thread
+        // (WICG, Explicit JavaScript Compile Hints).
         self.first = """
+            //# allFunctionsCalledOnLoad
             // Modules of the page, each as a function that returns what it exports.
             {
             const made = {};

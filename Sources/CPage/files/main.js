@@ -98,4 +98,5 @@ const startedWithInvitation = isInvitation();
 addEventListener("hashchange", () => {
     if (startedWithInvitation || isInvitation()) reloadPage();
 });
-start().catch(showFailure);
+// In a task of its own: the browser lays the page out when this script ends, and the early answers wait behind it.
+setTimeout(() => start().catch(showFailure));
