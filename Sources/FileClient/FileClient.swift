@@ -77,11 +77,14 @@ package final class FileClient: Sendable {
     /// Reports an object that fails, counts it in `progress.filesFailed` and continues. Throws a
     /// fault that would affect all objects.
     ///
-    /// - Parameter folderFault: thrown if the folder has objects.
+    /// - Parameters:
+    ///   - folderFault: thrown if the folder has objects.
+    ///   - choose: gets a page of objects, and returns those that need the work.
     func forEachObject(
         at path: RemotePath, _ filter: PathFilter, _ progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void, folderFault: FileClientFault? = nil,
         needsHashes: Bool = false,
+        choosing choose: @Sendable ([ListedObject]) async -> [ListedObject] = { $0 },
         _ work: @escaping @Sendable (ListedObject) async throws(FileClientFault) -> Void
     ) async throws(FileClientFault) {
         let stop = TransferStop()
@@ -111,7 +114,7 @@ package final class FileClient: Sendable {
             }
             progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 + $1.sizeBytes })
             if token == nil { progress.foundAll() }
-            await self.inParallel(wanted, until: stop, transfer)
+            await self.inParallel(await choose(wanted), until: stop, transfer)
             if let fault = stop.fault { throw fault }
         } while token != nil
         // An empty bucket has nothing to transfer; a misspelt name is an error.

@@ -258,7 +258,7 @@ extension AccessFault {
             .noSuchVersion, .nothingKept, .notDeleted, .keepsNoVersions, .noSuchDrive, .notInTrash,
             .sessionEnded,
             .malformedAnswer, .answerTooLarge, .noSecurity, .unsendable, .changedWhileRead,
-            .uncheckable, .differs, .busy, .copyOntoItself, .copyIntoItself, .keyTooLong,
+            .sameName, .uncheckable, .differs, .busy, .copyOntoItself, .copyIntoItself, .keyTooLong,
             .streamTooLong, .unreadableInput, .isFolder:
             self = .broken("\(fault)")
         }

@@ -39,6 +39,14 @@ enum ClientCommand {
         return PathFilter(rules)
     }
 
+    /// Reads which files a transfer skips and verifies. The stricter option wins.
+    static func readChecks(_ options: ParsedOptions, into wanted: inout TransferOptions) {
+        let (same, unchanged) = (options.flag("skip-same"), options.flag("skip-unchanged"))
+        wanted.verifies = options.flag("verify")
+        wanted.skipsSame = same || unchanged
+        wanted.trustsTimes = unchanged && !same && !wanted.verifies
+    }
+
     /// A client with the settings of the command line, the environment and the settings file.
     ///
     /// - Parameter edge: replaces the edges of the settings.

@@ -18,13 +18,15 @@ enum GetCommand {
               --include PATTERN  only objects that match; see holdfast help patterns
               --exclude PATTERN  skip objects that match
               --skip-same        skip files that already have the object's content
+              --skip-unchanged   the same, but keep modification times and trust them
               --verify           read each file back; fail if there is no checksum
               --sync             make each file durable before the next one begins
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
             """,
         parser: ClientCommand.parser(
-            flags: ["quiet", "sync", "skip-same", "verify"], lists: ClientCommand.filterOptions,
+            flags: ["quiet", "sync", "skip-same", "skip-unchanged", "verify"],
+            lists: ClientCommand.filterOptions,
             operands: 2...2, operandName: "BUCKET[/PREFIX] DIR"),
         run: { options, environment async throws(CommandFault) in
             let client = try await ClientCommand.client(options, environment)
@@ -32,8 +34,8 @@ enum GetCommand {
             let directory = options.operands[1]
             var wanted = TransferOptions()
             wanted.filter = try ClientCommand.filter(options)
-            wanted.skipsSame = options.flag("skip-same")
-            wanted.verifies = options.flag("verify")
+            ClientCommand.readChecks(options, into: &wanted)
+            wanted.keepsTimes = options.flag("skip-unchanged")
             wanted.syncs = options.flag("sync")
             let transfer = wanted
             guard !directory.isEmpty else { throw .usage("DIR is empty") }

@@ -103,6 +103,9 @@ struct HelpTopic: Sendable {
             version. It verifies the checksum of the whole file before it renames it.
 
             For many small files, use --skip-same, which skips files with equal content.
+            --skip-unchanged is faster: it reads no file that has the size and modification
+            time of its object. Like rsync, it misses a change that keeps both.
+            With --skip-same or --verify, it compares all files by content.
 
             """)
 

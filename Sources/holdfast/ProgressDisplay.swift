@@ -52,8 +52,6 @@ final class ProgressDisplay: Sendable {
         case .skipped(let path, let kind):
             let what = kind == .symbolicLink ? "a symbolic link" : "not a file"
             if !self.isQuiet { self.say("skipped \(path): \(what)") }
-        case .sameName(let first, let second):
-            self.say("warning: \(first) and \(second) are one name in a drive; one of them is kept")
         }
     }
 

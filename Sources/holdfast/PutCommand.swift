@@ -18,12 +18,14 @@ enum PutCommand {
               --include PATTERN  only files that match; see holdfast help patterns
               --exclude PATTERN  skip files that match
               --skip-same        skip objects that already have the file's content
+              --skip-unchanged   the same, but trust equal size and modification time
               --verify           read each object back and compare it with the file
               --quiet            print only errors
             \(ClientCommand.optionsHelp)
             """,
         parser: ClientCommand.parser(
-            flags: ["quiet", "skip-same", "verify"], lists: ClientCommand.filterOptions,
+            flags: ["quiet", "skip-same", "skip-unchanged", "verify"],
+            lists: ClientCommand.filterOptions,
             operands: 2...Int.max, operandName: "SRC… BUCKET[/PREFIX]"),
         run: { options, environment async throws(CommandFault) in
             let client = try await ClientCommand.client(options, environment)
@@ -34,8 +36,7 @@ enum PutCommand {
             }
             var wanted = TransferOptions()
             wanted.filter = try ClientCommand.filter(options)
-            wanted.skipsSame = options.flag("skip-same")
-            wanted.verifies = options.flag("verify")
+            ClientCommand.readChecks(options, into: &wanted)
             wanted.keepsTimes = true
             let transfer = wanted
             let progress = TransferProgress()
@@ -57,7 +58,7 @@ enum PutCommand {
         guard !object.isBucket, !object.isFolder else {
             throw .usage("\(object): standard input has no name; give the whole BUCKET/KEY")
         }
-        for name in ["skip-same", "verify"] + ClientCommand.filterOptions
+        for name in ["skip-same", "skip-unchanged", "verify"] + ClientCommand.filterOptions
         where options.isGiven(name) {
             throw .usage("--\(name) is for files, not for standard input")
         }

@@ -89,8 +89,8 @@ import Testing
         for name in ["Docs/a", "docs/A", "e\u{301}", "\u{e9}", "other"] {
             try plan.add(fileInFolder: name, path: "in/\(name)", sizeBytes: 0)
         }
-        #expect(plan.namesakes.map(\.first) == ["in/Docs/a", "in/e\u{301}"])
-        #expect(plan.namesakes.map(\.second) == ["in/docs/A", "in/\u{e9}"])
+        #expect(plan.namesakes.map(\.first.path) == ["in/Docs/a", "in/e\u{301}"])
+        #expect(plan.namesakes.map(\.second.path) == ["in/docs/A", "in/\u{e9}"])
     }
 
     @Test func `the content hash of a drive is compared block by block`() throws {

@@ -26,6 +26,8 @@ package struct DriveFile: Equatable, Sendable {
     package let version: String?
     /// The SHA-256 of the SHA-256s of each 4 MiB, in hexadecimal; nil if it is unknown.
     package let contentHash: String?
+    /// When a file was modified on the machine that it came from; nil for a folder.
+    let modified: Timestamp?
 
     /// Nil if a member is missing.
     init?(_ value: JSONValue) {
@@ -45,6 +47,11 @@ package struct DriveFile: Equatable, Sendable {
         self.isDeleted = value["status"]?.text == "deleted"
         self.version = value["version_id"]?.text
         self.contentHash = value["content_hash"]?.text
+        self.modified = Self.time(value["modified_at"]?.text)
+    }
+
+    static func time(_ text: String?) -> Timestamp? {
+        text.flatMap(ISOTime.nanoseconds).map { Timestamp(milliseconds: $0 / 1_000_000) }
     }
 
     /// A number, or a text if a script could not hold it exactly.

@@ -4,13 +4,15 @@ import Primitives
 
 /// Lists the files below a path of a drive as S3 lists keys, for drives that S3 does not reach.
 ///
-/// Everything in a folder comes together, but not in the order of keys. A page reads one folder, or
-/// a part of it.
+/// The keys are not in order. A page reads folders, or parts of them.
 package struct DriveListing {
     private let drives: DriveClient
     private let path: RemotePath
+    private let foldersAtOnce: Int
 
-    init(_ drives: DriveClient, _ path: RemotePath) {
+    /// - Parameter foldersAtOnce: how many a page reads. With one, everything in a folder comes together.
+    init(_ drives: DriveClient, _ path: RemotePath, foldersAtOnce: Int) {
+        self.foldersAtOnce = foldersAtOnce
         self.drives = drives
         self.path = path
     }
@@ -44,13 +46,39 @@ package struct DriveListing {
             guard let first = try await self.first() else { return ListingPage() }
             folders = [first]
         }
-        guard let folder = folders.popLast() else { return ListingPage() }
-        let (files, cursor) = try await self.drives.children(
-            ofFolder: folder.id, after: folder.cursor, about: self.path.description)
-        if let cursor {
-            folders.append(Folder(id: folder.id, prefix: folder.prefix, cursor: cursor))
-        }
+        let wanted = Array(folders.suffix(self.foldersAtOnce))
+        folders.removeLast(wanted.count)
         var page = ListingPage()
+        for (folder, children) in zip(wanted, await self.children(of: wanted)) {
+            folders += self.add(try children.get(), of: folder, to: &page, isDeep: isDeep)
+        }
+        page.next = folders.isEmpty ? nil : Self.token(of: folders)
+        return page
+    }
+
+    private typealias Children = (files: [DriveFile], next: String?)
+
+    private func children(of folders: [Folder]) async -> [Result<Children, FileClientFault>] {
+        let (drives, subject) = (self.drives, self.path.description)
+        return await withTaskGroup(of: (Int, Result<Children, FileClientFault>).self) { group in
+            for (place, folder) in folders.enumerated() {
+                group.addTask {
+                    do throws(FileClientFault) {
+                        let children = try await drives.children(
+                            ofFolder: folder.id, after: folder.cursor, about: subject)
+                        return (place, .success(children))
+                    } catch { return (place, .failure(error)) }
+                }
+            }
+            return await group.reduce(into: []) { $0.append($1) }.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+
+    /// Returns what remains to be listed of the folder. The last comes next.
+    private func add(
+        _ children: Children, of folder: Folder, to page: inout ListingPage, isDeep: Bool
+    ) -> [Folder] {
+        let files = children.files
         // An empty folder is a key with a slash at its end.
         if files.isEmpty, folder.cursor == nil, !folder.prefix.isEmpty, isDeep {
             page.objects.append(Self.object(folder.prefix))
@@ -69,9 +97,8 @@ package struct DriveListing {
                 inner.append(Folder(id: file.id, prefix: key, cursor: nil))
             }
         }
-        folders += inner.reversed()
-        page.next = folders.isEmpty ? nil : Self.token(of: folders)
-        return page
+        let rest = children.next.map { [Folder(id: folder.id, prefix: folder.prefix, cursor: $0)] }
+        return (rest ?? []) + inner.reversed()
     }
 
     private static func object(_ key: String, _ file: DriveFile? = nil) -> ListedObject {
@@ -79,6 +106,7 @@ package struct DriveListing {
             key: key, sizeBytes: file?.isFolder == false ? file?.sizeBytes ?? 0 : 0,
             lastModified: file?.updated ?? "", etag: "")
         object.contentHash = file?.contentHash
+        object.modified = file?.modified
         return object
     }
 
@@ -118,13 +146,17 @@ extension DriveClient {
     /// One page of the files and folders in a folder, and where the next begins.
     func children(
         ofFolder id: String, after cursor: String?, about subject: String
-    ) async throws(FileClientFault) -> ([DriveFile], next: String?) {
+    ) async throws(FileClientFault) -> (files: [DriveFile], next: String?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
+        let fields = "id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash"
         let answer = try await self.ask(
             .get, ["files", id, "children"],
-            query: [("limit", "\(TransferBounds.pageKeys)")] + place, about: subject)
-        let files = try Self.list("files", in: answer, about: subject, DriveFile.init)
-        return (files, JSONValue(answer.body)?["next_cursor"]?.text)
+            query: [("limit", "\(TransferBounds.pageKeys)"), ("fields", fields)] + place,
+            about: subject)
+        guard let page = JSONValue(answer.body), case .array(let values)? = page["files"],
+            case let files = values.compactMap(DriveFile.init), files.count == values.count
+        else { throw .malformedAnswer(subject: subject) }
+        return (files, page["next_cursor"]?.text)
     }
 
     /// The file or folder with a path; nil if there is none.

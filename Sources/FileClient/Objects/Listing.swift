@@ -10,6 +10,14 @@ package struct ListedObject: Hashable, Sendable {
     package let etag: String
     /// See `DriveFile.contentHash`; nil in listings by S3.
     var contentHash: String?
+    /// See `DriveFile.modified`; nil in listings by S3.
+    var modified: Timestamp?
+
+    var stamp: FileStamp? {
+        FileStamp(
+            sizeBytes: self.sizeBytes, modified: self.modified,
+            stored: DriveFile.time(self.lastModified))
+    }
 
     package init(key: String, sizeBytes: UInt64, lastModified: String, etag: String) {
         self.key = key

@@ -65,8 +65,8 @@ package struct ObjectClient: Sendable {
         needsHashes: Bool = false
     ) async throws(FileClientFault) -> ListingPage {
         guard path.home == .bucket || (path.home == .ownDrive && !needsHashes) else {
-            return try await DriveListing(self.drives, path).page(
-                isDeep: delimiter == nil, after: token)
+            let listing = DriveListing(self.drives, path, foldersAtOnce: needsHashes ? 8 : 1)
+            return try await listing.page(isDeep: delimiter == nil, after: token)
         }
         var query = [
             ("list-type", "2"), ("encoding-type", "url"),

@@ -12,6 +12,7 @@ package struct ObjectFacts: Sendable {
     /// When the file was modified on the machine that it came from, if that is known. Otherwise when the object was
     /// stored.
     let modified: Timestamp?
+    let stamp: FileStamp?
     /// Whether somebody may run the file. Only drives know it.
     let isExecutable: Bool
     package let etag: String
@@ -40,6 +41,7 @@ package struct ObjectFacts: Sendable {
             .flatMap(Timestamp.nanoseconds(ofDecimalSeconds:)).map {
                 Timestamp(milliseconds: $0 / 1_000_000)
             } ?? stored
+        self.stamp = FileStamp(sizeBytes: size, modified: self.modified, stored: stored)
         self.isExecutable = Self.isExecutable(fields)
         self.etag = fields.text("etag") ?? ""
         self.contentType = fields.text("content-type")

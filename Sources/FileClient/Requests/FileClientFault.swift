@@ -39,6 +39,8 @@ package enum FileClientFault: Error, Equatable, Sendable {
     case sessionEnded
     /// The object was replaced or removed while it was read.
     case changedWhileRead(RemotePath)
+    /// A drive takes the names of two files for the same, so the second would replace the first.
+    case sameName(first: String, second: String)
     /// The object has no checksum, and the caller requires one.
     case uncheckable(RemotePath)
     /// The file and the object do not have the same bytes.
@@ -168,6 +170,8 @@ extension FileClientFault: CustomStringConvertible {
         case .sessionEnded: "the session has ended; sign in again with holdfast login"
         case .changedWhileRead(let path):
             "\(path): changed while it was read; run the command again for what is there now"
+        case .sameName(let first, let second):
+            "\(second): not stored, since it and \(first) are one name in a drive; rename one of them"
         case .uncheckable(let path):
             "\(path): the edge has no checksum to compare its bytes with; without --verify it is "
                 + "fetched all the same"

@@ -16,13 +16,13 @@ struct ArchiveDownload {
     let directory: String
     let progress: TransferProgress
     let report: @Sendable (TransferEvent) -> Void
+    let keepsTimes: Bool
 
     /// Whether an archive is the faster way, and leaves nothing out that the person wants.
     static func suits(_ folder: DriveFile, _ options: TransferOptions) -> Bool {
         folder.isFolder && folder.fileCount >= Self.leastFiles
             && folder.sizeBytes / UInt64(folder.fileCount) <= Self.usualFileBytes
-            && options.filter.choosesAll && !options.skipsSame && !options.verifies
-            && !options.syncs && !options.keepsTimes
+            && options.filter.choosesAll && !options.verifies && !options.syncs
     }
 
     /// Returns the keys of the files that are done, and whether these are all. An archive that breaks off cannot be
@@ -135,6 +135,10 @@ struct ArchiveDownload {
                 }
                 partial.restart(etag: nil, check: check ?? .none)
                 partial.isExecutable = entry.isExecutable
+                if self.keepsTimes {
+                    partial.modified = Timestamp(
+                        milliseconds: entry.modifiedNanoseconds / 1_000_000)
+                }
                 do throws(FileClientFault) {
                     if let link { try await partial.append(link) }
                     while left > 0 {

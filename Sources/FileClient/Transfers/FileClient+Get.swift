@@ -19,15 +19,20 @@ extension FileClient {
             if ArchiveDownload.suits(file, options), try await self.isFree(directory) {
                 let archive = ArchiveDownload(
                     client: self, path: path, directory: directory, progress: progress,
-                    report: report)
+                    report: report, keepsTimes: options.keepsTimes)
                 let (files, isWhole) = try await archive.run()
                 guard !isWhole else { return progress.foundAll() }
                 done = files
             }
         }
         let there = done
+        let choose: @Sendable ([ListedObject]) async -> [ListedObject] = { objects in
+            guard options.trustsTimes, there.isEmpty else { return objects }
+            return await self.changed(among: objects, askedFor: path, in: directory, progress)
+        }
         try await self.forEachObject(
-            at: path, options.filter, progress, report: report, needsHashes: options.skipsSame
+            at: path, options.filter, progress, report: report, needsHashes: options.skipsSame,
+            choosing: choose
         ) { object async throws(FileClientFault) in
             guard !there.contains(object.key) else {
                 return progress.leftOut(bytes: object.sizeBytes)
@@ -35,6 +40,30 @@ extension FileClient {
             let isBrought = try await self.get(
                 object, askedFor: path, into: directory, options, progress)
             if isBrought { progress.finished() }
+        }
+    }
+
+    /// Counts the objects whose files have their size and time in `progress`, and returns the others.
+    private func changed(
+        among objects: [ListedObject], askedFor path: RemotePath, in directory: String,
+        _ progress: TransferProgress
+    ) async -> [ListedObject] {
+        let files = self.environment.files
+        return await self.environment.blocking(.disk) {
+            objects.filter { object in
+                do {
+                    guard let stamp = object.stamp,
+                        case .file(let name) = try DownloadName.place(
+                            of: object.key, askedFor: path),
+                        stamp.matches(try files.status("\(directory)/\(name)"))
+                    else { return true }
+                } catch {
+                    // The transfer reports what is wrong with the name or the file.
+                    return true
+                }
+                progress.foundSame(bytes: object.sizeBytes)
+                return false
+            }
         }
     }
 
@@ -88,11 +117,14 @@ extension FileClient {
         switch place {
         case .file(let name):
             // Without this, each file needs a request that tells its checksum.
-            if options.skipsSame, !options.keepsTimes, let hash = object.contentHash,
+            if options.skipsSame, let hash = object.contentHash,
                 let check = ContentCheck(hash, sizeBytes: object.sizeBytes),
                 try await check.isContent(
                     ofFile: "\(directory)/\(name)", sizeBytes: object.sizeBytes, self.environment)
             {
+                if options.keepsTimes {
+                    try await self.setModified("\(directory)/\(name)", to: object.modified)
+                }
                 progress.foundSame(bytes: object.sizeBytes)
                 return false
             }
@@ -120,7 +152,7 @@ extension FileClient {
         guard let facts = try await self.objects.facts(remote) else { throw .nothingThere(remote) }
         let path = "\(directory)/\(name)"
         if options.skipsSame, try await self.isSame(path, as: facts, options) {
-            if options.keepsTimes { try await self.setModified(path, by: facts) }
+            if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
             progress.foundSame(bytes: facts.sizeBytes)
             return false
         }
@@ -137,7 +169,7 @@ extension FileClient {
         if options.verifies, try await !facts.isContent(ofFile: path, self.environment) {
             throw .differs(path: path, remote)
         }
-        if options.keepsTimes { try await self.setModified(path, by: facts) }
+        if options.keepsTimes { try await self.setModified(path, to: facts.modified) }
         return true
     }
 
@@ -146,6 +178,11 @@ extension FileClient {
     private func isSame(
         _ path: String, as object: ObjectFacts, _ options: TransferOptions
     ) async throws(FileClientFault) -> Bool {
+        if options.trustsTimes, let stamp = object.stamp,
+            stamp.matches(try await self.status(of: path))
+        {
+            return true
+        }
         guard object.check.isNone, options.keepsTimes else {
             return try await object.isContent(ofFile: path, self.environment)
         }
@@ -155,9 +192,9 @@ extension FileClient {
     }
 
     private func setModified(
-        _ path: String, by object: ObjectFacts
+        _ path: String, to time: Timestamp?
     ) async throws(FileClientFault) {
-        guard let time = object.modified, try await self.status(of: path)?.modified != time else {
+        guard let time, try await self.status(of: path)?.modified != time else {
             return
         }
         let files = self.environment.files

@@ -18,8 +18,16 @@ extension FileClient {
             environment: self.environment, filter: options.filter,
             findsFolders: options.keepsFolders, progress: progress, report: report)
         let plan = try await walk.plan(sources, to: destination)
+        var uploads = plan.uploads
         if destination.home != .bucket {
-            for pair in plan.namesakes { report(.sameName(pair.first, pair.second)) }
+            let namesakes = plan.namesakes
+            for (first, second) in namesakes {
+                progress.failed(bytes: second.sizeBytes)
+                report(.failed(.sameName(first: first.path, second: second.path)))
+            }
+            // As bytes: Swift takes two ways to write an accent for the same.
+            let refused = Set(namesakes.map { Array($0.second.key.utf8) })
+            uploads.removeAll { !refused.isEmpty && refused.contains(Array($0.key.utf8)) }
         }
         try await self.objects.ensureBucket(of: destination)
         let stop = TransferStop()
@@ -31,11 +39,12 @@ extension FileClient {
                 if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
-        var uploads = plan.uploads
         var unknown: [PlannedUpload] = []
         if destination.home != .bucket, options.skipsSame {
-            let verdict = await SameFiles(client: self, destination: destination)
-                .leavingOut(uploads, progress, until: stop)
+            let verdict = await SameFiles(
+                client: self, destination: destination, trustsTimes: options.trustsTimes
+            )
+            .leavingOut(uploads, progress, until: stop)
             (uploads, unknown) = (verdict.new, verdict.unknown)
         }
         if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.fault == nil {
@@ -81,11 +90,13 @@ extension FileClient {
         _ upload: PlannedUpload, as object: RemotePath, _ options: TransferOptions,
         _ progress: TransferProgress
     ) async throws(FileClientFault) -> Bool {
-        if options.skipsSame, let facts = try await self.objects.facts(object),
-            try await facts.isContent(ofFile: upload.path, self.environment)
-        {
-            progress.foundSame(bytes: facts.sizeBytes)
-            return false
+        if options.skipsSame, let facts = try await self.objects.facts(object) {
+            var isSame = options.trustsTimes && facts.stamp?.matches(upload) == true
+            if !isSame { isSame = try await facts.isContent(ofFile: upload.path, self.environment) }
+            if isSame {
+                progress.foundSame(bytes: facts.sizeBytes)
+                return false
+            }
         }
         try await self.put(
             upload.path, as: object, keepsTime: options.keepsTimes, progress: progress)

@@ -15,6 +15,7 @@ struct FolderWalk {
         /// Nil if the name is not UTF-8, so that the file cannot be opened by it.
         let kind: FileKind?
         let sizeBytes: UInt64
+        var modified: Timestamp?
     }
 
     /// The plan for all sources. Throws if a source is neither a file nor a folder. Reports and
@@ -39,7 +40,7 @@ struct FolderWalk {
             } else if let entry = try await self.entry(at: source) {
                 guard self.filter.wants(UploadPlan.lastComponent(of: source)) else { continue }
                 try Self.planned { () throws(UploadPlan.Refusal) in
-                    try plan.add(file: source, sizeBytes: entry.sizeBytes)
+                    try plan.add(file: source, sizeBytes: entry.sizeBytes, modified: entry.modified)
                 }
             } else {
                 throw .noSuchFile(path: source)
@@ -70,7 +71,7 @@ struct FolderWalk {
                     try Self.planned { () throws(UploadPlan.Refusal) in
                         try plan.add(
                             fileInFolder: relative, path: base + relative,
-                            sizeBytes: entry.sizeBytes)
+                            sizeBytes: entry.sizeBytes, modified: entry.modified)
                     }
                 case .symbolicLink?, .special?:
                     guard let kind = entry.kind, self.filter.wants(relative) else { continue }
@@ -124,7 +125,7 @@ struct FolderWalk {
         guard let kind = try files.kind(path) else { return nil }
         guard kind == .file else { return Entry(name: name, kind: kind, sizeBytes: 0) }
         guard let status = try files.status(path) else { return nil }
-        return Entry(name: name, kind: kind, sizeBytes: status.sizeBytes)
+        return Entry(name: name, kind: kind, sizeBytes: status.sizeBytes, modified: status.modified)
     }
 
     private func blocking<Value: Sendable>(

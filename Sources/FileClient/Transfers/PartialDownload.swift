@@ -11,6 +11,8 @@ final class PartialDownload {
     private(set) var etag: String?
     /// Whether somebody may run the file.
     var isExecutable = false
+    /// The modification time that the file gets; nil: the time of the download.
+    var modified: Timestamp?
 
     private let directory: String
     private let name: String
@@ -66,7 +68,7 @@ final class PartialDownload {
     /// Gives the file its name. With `sync`, the file survives a power cut after this returns.
     func finish(sync: Bool) async throws(FileClientFault) {
         let file = try await self.opened()
-        let isExecutable = self.isExecutable
+        let (isExecutable, modified) = (self.isExecutable, self.modified)
         let (files, temporary, path, size) = (
             self.environment.files, self.temporary, self.path, self.offset
         )
@@ -75,6 +77,7 @@ final class PartialDownload {
             // An earlier version of the object may have been longer.
             if try file.sizeBytes() != size { try file.truncate(to: size) }
             if isExecutable { try files.makeExecutable(temporary) }
+            if let modified { try files.setModified(temporary, to: modified) }
             if sync { try file.sync() }
             try files.rename(temporary, to: path)
             if sync { try files.syncDirectory(Self.parent(of: path)) }

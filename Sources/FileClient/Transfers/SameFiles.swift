@@ -9,6 +9,8 @@ struct SameFiles {
     let client: FileClient
     /// Of the uploads.
     let destination: RemotePath
+    /// See `TransferOptions.trustsTimes`.
+    let trustsTimes: Bool
 
     /// In a folder that gets fewer files, each of them has a request of its own: the folder may have many others.
     private static let leastFiles = 4
@@ -59,6 +61,10 @@ struct SameFiles {
                 verdict.new.append(upload)
                 continue
             }
+            if self.trustsTimes, file.stamp?.matches(upload) == true {
+                progress.foundSame(bytes: file.sizeBytes)
+                continue
+            }
             guard let hash = file.contentHash,
                 let check = ContentCheck(hash, sizeBytes: file.sizeBytes)
             else {
@@ -92,6 +98,7 @@ extension DriveClient {
         let sizeBytes: UInt64
         /// See `DriveFile.contentHash`.
         let contentHash: String?
+        let stamp: FileStamp?
     }
 
     /// Names that differ only in case, or in how they write a letter with an accent, are one name in a drive.
@@ -100,7 +107,7 @@ extension DriveClient {
     /// The files in a folder, by their folded names. Nil if this is no folder, or if an edge of an older release has
     /// answered.
     func hashes(inFolder path: String) async throws(FileClientFault) -> [String: HashedFile]? {
-        let fields = ("fields", "name,kind,size,content_hash")
+        let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
         var files: [String: HashedFile] = [:]
         var page: JSONValue?
         let folder: JSONValue?
@@ -118,9 +125,12 @@ extension DriveClient {
                 guard let name = entry["name"]?.text else {
                     throw .malformedAnswer(subject: path)
                 }
+                let sizeBytes = entry["size"].flatMap(DriveFile.size) ?? 0
                 files[Self.folded(name)] = HashedFile(
-                    sizeBytes: entry["size"].flatMap(DriveFile.size) ?? 0,
-                    contentHash: entry["content_hash"]?.text)
+                    sizeBytes: sizeBytes, contentHash: entry["content_hash"]?.text,
+                    stamp: FileStamp(
+                        sizeBytes: sizeBytes, modified: DriveFile.time(entry["modified_at"]?.text),
+                        stored: DriveFile.time(entry["updated_at"]?.text)))
             }
             guard let cursor = known["next_cursor"]?.text else { return files }
             page = JSONValue(

@@ -4,6 +4,8 @@ package struct TransferOptions: Sendable {
     package var filter = PathFilter.all
     /// Skips files that the other side has with the same content.
     package var skipsSame = false
+    /// With `skipsSame`: a file that has the object's `FileStamp` counts as the same, and is not read.
+    package var trustsTimes = false
     /// Reads every file back after its transfer, and compares it with its checksum.
     package var verifies = false
     /// Syncs each downloaded file before the next begins, so that it survives a power cut.

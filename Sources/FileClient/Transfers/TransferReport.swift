@@ -118,6 +118,4 @@ package enum TransferEvent: Equatable, Sendable {
     case failed(FileClientFault)
     /// Found in a folder, and neither a file nor a folder.
     case skipped(path: String, FileKind)
-    /// The names of two files differ only in case, and a drive keeps only one of them.
-    case sameName(String, String)
 }

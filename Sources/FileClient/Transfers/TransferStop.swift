@@ -24,7 +24,8 @@ extension FileClientFault {
         case .file, .notUploadable, .noSuchFile, .noUploadPlace, .changedWhileSent,
             .storedDifferently, .corrupted, .noDownloadPlace, .blockedByEntry, .nothingThere,
             .noSuchVersion, .nothingKept, .notDeleted, .keepsNoVersions, .noSuchDrive, .notInTrash,
-            .changedWhileRead, .uncheckable, .differs, .busy, .copyOntoItself, .copyIntoItself,
+            .changedWhileRead, .sameName, .uncheckable, .differs, .busy, .copyOntoItself,
+            .copyIntoItself,
             .keyTooLong, .streamTooLong, .unreadableInput, .isFolder, .malformedAnswer,
             .answerTooLarge, .unsendable:
             false

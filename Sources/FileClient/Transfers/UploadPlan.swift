@@ -6,11 +6,14 @@ package struct PlannedUpload: Hashable, Sendable {
     package let key: String
     /// When the plan was made.
     package let sizeBytes: UInt64
+    /// When the plan was made; nil if the plan doesn't say.
+    package let modified: Timestamp?
 
-    package init(path: String, key: String, sizeBytes: UInt64) {
+    package init(path: String, key: String, sizeBytes: UInt64, modified: Timestamp? = nil) {
         self.path = path
         self.key = key
         self.sizeBytes = sizeBytes
+        self.modified = modified
     }
 }
 
@@ -41,23 +44,25 @@ package struct UploadPlan: Sendable {
 
     /// Adds a file that the user named. It keeps its name below the destination. If it is the only
     /// source and the destination does not end in `/`, the destination is its key.
-    package mutating func add(file path: String, sizeBytes: UInt64) throws(Refusal) {
+    package mutating func add(file path: String, sizeBytes: UInt64, modified: Timestamp? = nil)
+        throws(Refusal)
+    {
         let takesKey =
             self.isSingleFile && !self.destination.isBucket && !self.destination.isFolder
         let key =
             takesKey
             ? self.destination.key : self.destination.folderPrefix + Self.lastComponent(of: path)
-        try self.add(path: path, key: key, sizeBytes: sizeBytes)
+        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
     }
 
     /// Adds a file from a folder that the user named. The folder's own name is not in the key.
     ///
     /// - Parameter relative: the file's path in the folder.
     package mutating func add(
-        fileInFolder relative: String, path: String, sizeBytes: UInt64
+        fileInFolder relative: String, path: String, sizeBytes: UInt64, modified: Timestamp? = nil
     ) throws(Refusal) {
-        try self.add(
-            path: path, key: self.destination.folderPrefix + relative, sizeBytes: sizeBytes)
+        let key = self.destination.folderPrefix + relative
+        try self.add(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes, modified: modified))
     }
 
     /// - Parameter relative: the folder's path in the folder that the user named, with a slash at its end.
@@ -65,7 +70,8 @@ package struct UploadPlan: Sendable {
         self.folders.append(self.destination.folderPrefix + relative)
     }
 
-    private mutating func add(path: String, key: String, sizeBytes: UInt64) throws(Refusal) {
+    private mutating func add(_ upload: PlannedUpload) throws(Refusal) {
+        let (path, key) = (upload.path, upload.key)
         guard !key.isEmpty, key.utf8.last != .slash else { throw .unusableName(path: path) }
         guard key.utf8.count <= RemotePath.keyLimitBytes else {
             throw .keyTooLong(path: path, sizeBytes: key.utf8.count)
@@ -76,20 +82,20 @@ package struct UploadPlan: Sendable {
             throw .sameKey(key, first: first, second: path)
         }
         self.pathsByKeyBytes[bytes] = path
-        self.uploads.append(PlannedUpload(path: path, key: key, sizeBytes: sizeBytes))
-        self.totalBytes += sizeBytes
+        self.uploads.append(upload)
+        self.totalBytes += upload.sizeBytes
     }
 
     /// Pairs of files whose keys are one name in a drive: they differ only in case, or in how accents are written.
-    package var namesakes: [(first: String, second: String)] {
-        var paths: [String: String] = [:]
-        var pairs: [(String, String)] = []
+    package var namesakes: [(first: PlannedUpload, second: PlannedUpload)] {
+        var firsts: [String: PlannedUpload] = [:]
+        var pairs: [(PlannedUpload, PlannedUpload)] = []
         for upload in self.uploads {
             let name = upload.key.lowercased()
-            if let first = paths[name] {
-                pairs.append((first, upload.path))
+            if let first = firsts[name] {
+                pairs.append((first, upload))
             } else {
-                paths[name] = upload.path
+                firsts[name] = upload
             }
         }
         return pairs

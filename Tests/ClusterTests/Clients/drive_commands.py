@@ -310,6 +310,8 @@ with open(os.path.join(source, "larger"), "wb") as file:
     file.write(os.urandom(3 << 20))
 os.chmod(os.path.join(source, "larger"), 0o755)
 os.chmod(os.path.join(source, "folder 0", "é" * 60, "0.txt"), 0o755)
+for path in tree(source):
+    os.utime(os.path.join(source, path), (1e9, 1e9 + 0.25))
 assert "stored 301 files" in ada.run("put", source, "ada/tree", says=True)
 assert "fetched 301 files" in ada.run("get", "ada/tree", f"{ada.home}/back", says=True)
 assert tree(f"{ada.home}/back") == tree(source)
@@ -322,6 +324,38 @@ assert "stored 5 files" in said and "296 were the same" in said, said
 said = ada.run("get", "--skip-same", "ada/tree", f"{ada.home}/back", says=True)
 assert "fetched 5 files" in said and "296 were the same" in said, said
 assert tree(f"{ada.home}/back") == tree(source)
+kept = f"{ada.home}/kept"
+assert "fetched 301 files" in ada.run("get", "--skip-unchanged", "ada/tree", kept, says=True)
+# This copy has other times, so the first run reads it.
+assert "301 were the same" in ada.run("get", "--skip-unchanged", "ada/tree", f"{ada.home}/back", says=True)
+
+
+def scramble(path, keeps_time):
+    """Gives a file other bytes of the same number."""
+    before = os.stat(path)
+    with open(path, "wb") as file:
+        file.write(os.urandom(before.st_size))
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns + (0 if keeps_time else 2 * 10**9)))
+
+
+hidden, edited = (f"folder {number % 7}/{'é' * 60}/{number}.txt" for number in (100, 101))
+for command, folder in ("get", kept), ("get", f"{ada.home}/back"), ("put", source):
+    scramble(f"{folder}/{hidden}", keeps_time=True)
+    scramble(f"{folder}/{edited}", keeps_time=False)
+    places = (folder, "ada/tree") if command == "put" else ("ada/tree", folder)
+    for option in "--skip-unchanged", "--skip-same":
+        said = ada.run(command, option, *places, says=True)
+        assert " 1 file" in said and "300 were the same" in said, (command, option, said)
+    assert tree(folder) == tree(source)
+for stricter in "--skip-same", "--verify":
+    scramble(f"{kept}/{hidden}", keeps_time=True)
+    ada.run("get", "--quiet", "--skip-unchanged", stricter, "ada/tree", kept)
+    assert tree(kept) == tree(source), stricter
+# A writer that states no time may write twice within a second.
+for turn in range(5):
+    ada.client.send("PUT", "content/ada/racing/file?parents=true", b"turn %d" % turn, status=200 if turn else 201)
+    ada.run("get", "--quiet", "--skip-unchanged", "ada/racing", f"{ada.home}/racing")
+    assert tree(f"{ada.home}/racing") == {"file": b"turn %d" % turn}
 ada.run("get", "--quiet", "--verify", "ada/tree", f"{ada.home}/verified")
 assert tree(f"{ada.home}/verified") == tree(source)
 for path, runs in (("larger", True), ("folder 0/" + "é" * 60 + "/0.txt", True),
@@ -335,7 +369,8 @@ os.mkdir(both)
 for name in ("Read me", "read ME"):
     with open(os.path.join(both, name), "w") as file:
         file.write(name)
-assert "one name in a drive" in ada.run("put", "--jobs", "1", both, "ada/both", says=True)
+assert "one name in a drive" in ada.run("put", both, "ada/both", status=3)
+assert ada.run("cat", "ada/both/Read me") == "Read me"
 
 # Folders without files are copied and deleted like others.
 ada.client.send("POST", "folders", {"path": "ada/hollow/a/b", "parents": True}, 201)

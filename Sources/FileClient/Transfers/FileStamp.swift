@@ -1,0 +1,32 @@
+import IORuntime
+import Primitives
+
+/// The size and the modification time of an object. Few programs change a file and keep both, so rsync(1) compares nothing else.
+struct FileStamp: Hashable, Sendable {
+    private let sizeBytes: UInt64
+    private let modified: Timestamp
+
+    /// Nil unless the file was modified in an earlier second than it was stored. Otherwise a second write could have the same
+    /// time (git calls such a file racily clean). This includes all objects whose writer stated no time.
+    init?(sizeBytes: UInt64, modified: Timestamp?, stored: Timestamp?) {
+        guard let modified, let stored, modified.seconds < stored.seconds else { return nil }
+        self.sizeBytes = sizeBytes
+        self.modified = modified
+    }
+
+    func matches(_ upload: PlannedUpload) -> Bool {
+        upload.modified.map { self.matches(sizeBytes: upload.sizeBytes, modified: $0) } ?? false
+    }
+
+    func matches(_ status: FileStatus?) -> Bool {
+        guard let status, !status.isDirectory else { return false }
+        return self.matches(sizeBytes: status.sizeBytes, modified: status.modified)
+    }
+
+    /// WebDAV clients state only whole seconds.
+    private func matches(sizeBytes: UInt64, modified: Timestamp) -> Bool {
+        guard sizeBytes == self.sizeBytes else { return false }
+        return self.modified.milliseconds.isMultiple(of: 1_000)
+            ? modified.seconds == self.modified.seconds : modified == self.modified
+    }
+}
