@@ -14,6 +14,11 @@ final class HashedBody: BodySource {
 
     init(_ source: any BodySource) { self.source = source }
 
+    /// The content hash of such a body follows from its SHA-256, which every write computes.
+    static func isOneBlock(_ stated: StatedBody) -> Bool {
+        stated.sizeBytes.map { (1...UInt64(Self.blockBytes)).contains($0) } ?? false
+    }
+
     /// Of the whole body, once it was read to its end.
     var contentHash: [UInt8] {
         SHA256.hash(self.hashes + (self.blockBytes > 0 ? self.block.finish() : []))

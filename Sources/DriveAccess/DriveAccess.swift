@@ -1,4 +1,5 @@
 import Catalog
+import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -158,12 +159,12 @@ package final class DriveAccess: Sendable {
         _ details: FileDetails, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
     ) async throws(AccessFault) -> (NewFile, WrittenBody) {
         guard let key = Self.uploadKey else { brokenInvariant("a constant is a key") }
-        let hashed = HashedBody(source)
+        let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
         let body = try await self.objects.bodies.write(
-            hashed, stated, for: BodyPurpose(key: key, bucket: bucket), on: loop,
+            hashed ?? source, stated, for: BodyPurpose(key: key, bucket: bucket), on: loop,
             deadline: deadline)
         var details = details
-        details.contentHash = hashed.contentHash
+        details.contentHash = hashed?.contentHash ?? SHA256.hash(body.sha256)
         let file = NewFile(
             size: body.sizeBytes, entityTag: body.entityTag, sha256: body.sha256,
             checksums: body.checksums, attributes: attributes, details: details)
