@@ -140,22 +140,11 @@ struct ArchiveDownload {
                         milliseconds: entry.modifiedNanoseconds / 1_000_000)
                 }
                 do throws(FileClientFault) {
-                    if let link { try await partial.append(link) }
-                    while left > 0 {
-                        let piece: [UInt8]
-                        do throws(ArchiveBody.Fault) {
-                            piece = try await body.next(
-                                upTo: Int(min(left, UInt64(TransferBounds.pieceBytes))))
-                        } catch { throw .changedWhileRead(self.path) }
-                        left -= UInt64(piece.count)
-                        try await partial.append(piece)
-                    }
-                    if partial.mismatch != nil {
+                    guard try await self.fill(partial, link: link, from: body, &left) else {
                         await partial.abandon()
                         self.progress.leftOut(bytes: bytes)
                         return false
                     }
-                    try await partial.finish(sync: false)
                 } catch {
                     await partial.abandon()
                     throw error
@@ -172,6 +161,26 @@ struct ArchiveDownload {
             self.report(.failed(error))
             try await body.skip(left)
         }
+        return true
+    }
+
+    /// Reads the bytes that are left of a file, and finishes it. Returns false if they don't have its checksum.
+    private func fill(
+        _ partial: PartialDownload, link: [UInt8]?, from body: ArchiveBody, _ left: inout UInt64
+    ) async throws(FileClientFault) -> Bool {
+        if let link { return try await partial.finish(whole: link) }
+        let isSmall = left <= TransferBounds.pieceBytes
+        repeat {
+            let piece: [UInt8]
+            do throws(ArchiveBody.Fault) {
+                piece = try await body.read(Int(min(left, UInt64(TransferBounds.pieceBytes))))
+            } catch { throw .changedWhileRead(self.path) }
+            left -= UInt64(piece.count)
+            if isSmall { return try await partial.finish(whole: piece) }
+            try await partial.append(piece)
+        } while left > 0
+        guard partial.mismatch == nil else { return false }
+        try await partial.finish(sync: false)
         return true
     }
 }
@@ -198,7 +207,7 @@ private final class ArchiveBody {
     init(_ response: HTTPClientResponse) { self.response = response }
 
     /// At least one byte, and at most `limit`.
-    func next(upTo limit: Int) async throws(Fault) -> [UInt8] {
+    private func next(upTo limit: Int) async throws(Fault) -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
             do throws(HTTPClientFault) {
                 self.buffer = try await self.response.read(upTo: TransferBounds.readBytes)
@@ -211,11 +220,12 @@ private final class ArchiveBody {
         }
         let part = self.buffer[self.start...].prefix(limit)
         self.start += part.count
-        return Array(part)
+        return part
     }
 
     func read(_ count: Int) async throws(Fault) -> [UInt8] {
         var bytes: [UInt8] = []
+        bytes.reserveCapacity(count)
         while bytes.count < count { bytes += try await self.next(upTo: count - bytes.count) }
         return bytes
     }

@@ -47,23 +47,11 @@ package struct ArchiveUpload {
     func send(
         _ uploads: [PlannedUpload], _ progress: TransferProgress
     ) async throws(FileClientFault) -> [PlannedUpload] {
-        var tar: [UInt8] = []
-        var sent: [PlannedUpload] = []
-        var left: [PlannedUpload] = []
-        var sizes: [UInt64] = []
-        for upload in uploads {
-            guard let file = await self.read(upload) else {
-                left.append(upload)
-                continue
-            }
-            tar += TarWriter.header(of: file.entry) + file.bytes
-            tar += TarWriter.padding(after: file.entry.sizeBytes)
-            sent.append(upload)
-            sizes.append(file.entry.sizeBytes)
-        }
+        let files = self.client.environment.files
+        let archive = await self.client.environment.blocking(.disk) { Archive(of: uploads, files) }
+        let (body, sent) = (archive.bytes, archive.files)
+        var left = archive.leftOut
         guard !sent.isEmpty else { return left }
-        tar += TarWriter.end
-        let body = tar
         var request = EdgeRequest(
             .put, filesAPI: ["archive", self.drive.bucket], subject: self.drive.description)
         request.fields = [("content-type", "application/x-tar")]
@@ -79,7 +67,7 @@ package struct ArchiveUpload {
         guard let report = ArchiveReport(answer.body), report.isWhole(of: sent.count) else {
             return uploads
         }
-        for (upload, size) in zip(sent, sizes) {
+        for (upload, size) in sent {
             if report.failedPaths.contains(upload.key) {
                 left.append(upload)
             } else {
@@ -90,26 +78,39 @@ package struct ArchiveUpload {
         return left
     }
 
-    private struct ReadFile: Sendable {
-        let entry: ArchiveEntry
-        let bytes: [UInt8]
-    }
+    /// Making one blocks.
+    private struct Archive: Sendable {
+        private(set) var bytes: [UInt8] = []
+        private(set) var files: [(upload: PlannedUpload, sizeBytes: UInt64)] = []
+        /// These cannot be read, or have become large.
+        private(set) var leftOut: [PlannedUpload] = []
 
-    /// Nil if the file cannot be read, or has become large.
-    private func read(_ upload: PlannedUpload) async -> ReadFile? {
-        let files = self.client.environment.files
-        return await self.client.environment.blocking(.disk) {
+        init(of uploads: [PlannedUpload], _ system: any FileSystem) {
+            // A header, one with details, these, and padding.
+            let extraBytes = 4 * TarWriter.blockBytes
+            self.bytes.reserveCapacity(
+                uploads.reduce(TarWriter.end.count) { $0 + Int($1.sizeBytes) + extraBytes })
+            for upload in uploads where !self.append(upload, system) { self.leftOut.append(upload) }
+            self.bytes += TarWriter.end
+        }
+
+        private mutating func append(_ upload: PlannedUpload, _ system: any FileSystem) -> Bool {
+            let limit = ArchiveUpload.largestFileBytes
             do throws(FileFault) {
-                guard let status = try files.status(upload.path), !status.isDirectory,
-                    status.sizeBytes <= Self.largestFileBytes
-                else { return nil }
-                let bytes = try files.contents(of: upload.path, limit: Int(Self.largestFileBytes))
+                guard let status = try system.status(upload.path), !status.isDirectory,
+                    status.sizeBytes <= limit
+                else { return false }
+                let content = try system.contents(of: upload.path, limit: Int(limit))
                 var entry = ArchiveEntry(
-                    upload.key, .file, sizeBytes: UInt64(bytes.count),
+                    upload.key, .file, sizeBytes: UInt64(content.count),
                     modifiedNanoseconds: status.modified.milliseconds * 1_000_000)
                 entry.isExecutable = FileDetails(status, keepsTime: false).isExecutable
-                return ReadFile(entry: entry, bytes: bytes)
-            } catch { return nil }
+                self.bytes += TarWriter.header(of: entry)
+                self.bytes += content
+                self.bytes += TarWriter.padding(after: entry.sizeBytes)
+                self.files.append((upload, entry.sizeBytes))
+                return true
+            } catch { return false }
         }
     }
 }

@@ -67,26 +67,81 @@ final class PartialDownload {
 
     /// Gives the file its name. With `sync`, the file survives a power cut after this returns.
     func finish(sync: Bool) async throws(FileClientFault) {
-        let file = try await self.opened()
-        let (isExecutable, modified) = (self.isExecutable, self.modified)
-        let (files, temporary, path, size) = (
-            self.environment.files, self.temporary, self.path, self.offset
-        )
-        let inTheWay = try await self.blocking { () throws(FileFault) -> FileKind? in
-            if try files.kind(path) == .directory { return .directory }
-            // An earlier version of the object may have been longer.
-            if try file.sizeBytes() != size { try file.truncate(to: size) }
-            if isExecutable { try files.makeExecutable(temporary) }
-            if let modified { try files.setModified(temporary, to: modified) }
-            if sync { try file.sync() }
-            try files.rename(temporary, to: path)
-            if sync { try files.syncDirectory(Self.parent(of: path)) }
-            return nil
+        let (file, ending, size) = (try await self.opened(), self.ending, self.offset)
+        try await self.environment.blocking(.disk) { () throws(FileClientFault) in
+            try ending.finish(file, sizeBytes: size, sync: sync)
         }
-        if let inTheWay { throw .blockedByEntry(path: path, inTheWay) }
-        self.files.gone(temporary)
+        self.files.gone(self.temporary)
         file.close()
         self.file = nil
+    }
+
+    /// Appends all bytes of a small file and finishes it, in one turn of the disk's threads instead of four. Returns false,
+    /// and writes nothing, if they don't have the checksum.
+    func finish(whole bytes: [UInt8]) async throws(FileClientFault) -> Bool {
+        let (ending, check, directory) = (self.ending, self.check, self.directory)
+        let folders = Self.folders(of: self.name)
+        self.files.made(self.temporary)
+        defer { self.files.gone(self.temporary) }
+        let isWritten = try await self.environment.blocking(.disk) {
+            () throws(FileClientFault) -> Bool in
+            guard check.updated(with: bytes).mismatch == nil else { return false }
+            try Self.makeFolders(folders, in: directory, ending.files)
+            try ending.write(bytes)
+            return true
+        }
+        if isWritten { self.progress.moved(bytes.count) }
+        return isWritten
+    }
+
+    private var ending: Ending {
+        Ending(
+            files: self.environment.files, temporary: self.temporary, path: self.path,
+            isExecutable: self.isExecutable, modified: self.modified)
+    }
+
+    /// The calls that turn the temporary file into the download. They block.
+    private struct Ending: Sendable {
+        let files: any FileSystem
+        let temporary: String
+        let path: String
+        let isExecutable: Bool
+        let modified: Timestamp?
+
+        func write(_ bytes: [UInt8]) throws(FileClientFault) {
+            let file = try PartialDownload.calling { () throws(FileFault) in
+                try self.files.open(self.temporary, .create)
+            }
+            defer { file.close() }
+            do throws(FileClientFault) {
+                try PartialDownload.calling { () throws(FileFault) in try file.write(bytes, at: 0) }
+                try self.finish(file, sizeBytes: UInt64(bytes.count), sync: false)
+            } catch {
+                self.removeTemporary()
+                throw error
+            }
+        }
+
+        func finish(_ file: any File, sizeBytes: UInt64, sync: Bool) throws(FileClientFault) {
+            let isBlocked = try PartialDownload.calling { () throws(FileFault) -> Bool in
+                if try self.files.kind(self.path) == .directory { return true }
+                // An earlier version of the object may have been longer.
+                if try file.sizeBytes() != sizeBytes { try file.truncate(to: sizeBytes) }
+                if self.isExecutable { try self.files.makeExecutable(self.temporary) }
+                if let modified { try self.files.setModified(self.temporary, to: modified) }
+                if sync { try file.sync() }
+                try self.files.rename(self.temporary, to: self.path)
+                if sync { try self.files.syncDirectory(PartialDownload.parent(of: self.path)) }
+                return false
+            }
+            if isBlocked { throw .blockedByEntry(path: self.path, .directory) }
+        }
+
+        func removeTemporary() {
+            do throws(FileFault) { try self.files.remove(self.temporary) } catch {
+                // The transfer has failed already, and reports that fault.
+            }
+        }
     }
 
     /// Removes the temporary file.
@@ -96,12 +151,10 @@ final class PartialDownload {
         guard let file = self.file else { return }
         self.file = nil
         self.files.gone(self.temporary)
-        let (files, temporary) = (self.environment.files, self.temporary)
+        let ending = self.ending
         await self.environment.blocking(.disk) {
             file.close()
-            do throws(FileFault) { try files.remove(temporary) } catch {
-                // The transfer has failed already, and reports that fault.
-            }
+            ending.removeTemporary()
         }
     }
 
@@ -124,25 +177,33 @@ final class PartialDownload {
         _ folders: [String], in directory: String, _ environment: any Environment
     ) async throws(FileClientFault) {
         let files = environment.files
-        let blocked: (path: String, kind: FileKind)?
-        do throws(FileFault) {
-            blocked = try await environment.blocking(.disk) {
-                () throws(FileFault) -> (path: String, kind: FileKind)? in
-                try files.makeDirectory(directory)
-                for folder in folders {
-                    let path = "\(directory)/\(folder)"
-                    switch try files.kind(path) {
-                    case .directory: break
-                    case nil: try files.makeDirectory(path)
-                    case let kind?: return (path, kind)
-                    }
+        try await environment.blocking(.disk) { () throws(FileClientFault) in
+            try Self.makeFolders(folders, in: directory, files)
+        }
+    }
+
+    private static func makeFolders(
+        _ folders: [String], in directory: String, _ files: any FileSystem
+    ) throws(FileClientFault) {
+        let blocked = try Self.calling { () throws(FileFault) -> (path: String, kind: FileKind)? in
+            try files.makeDirectory(directory)
+            for folder in folders {
+                let path = "\(directory)/\(folder)"
+                switch try files.kind(path) {
+                case .directory: break
+                case nil: try files.makeDirectory(path)
+                case let kind?: return (path, kind)
                 }
-                return nil
             }
-        } catch {
-            throw .file(error)
+            return nil
         }
         if let blocked { throw .blockedByEntry(path: blocked.path, blocked.kind) }
+    }
+
+    private static func calling<Value>(
+        _ calls: () throws(FileFault) -> Value
+    ) throws(FileClientFault) -> Value {
+        do throws(FileFault) { return try calls() } catch { throw .file(error) }
     }
 
     /// The folders of `a/b/c`: `a` and `a/b`.
