@@ -20,6 +20,7 @@ large_files = {path: os.urandom(size) for path, size in uploads.LARGE_FILES.item
 with browser_beside({uploads.ANSWER: b"yes", **large_files}) as (chromium, home):
     uploads.interrupt(chromium, urls, person, password, home)
     uploads.continue_changed(chromium, urls[0], person, password, home)
+    uploads.continue_changed(chromium, urls[0], person, password, home, modified_at="2001-02-03T04:05:06Z")
     uploads.continue_replacing(chromium, urls[0], person, password, home)
     lose_files(chromium, urls[0], f"loser-{os.getpid()}", home)
     uploads.send_twins(chromium, urls[0], person, password, home)

@@ -73,7 +73,7 @@ def interrupt(browser, urls, name, password, directory):
     expect(other.page.get_by_text("No interrupted upload has the name and size")).to_be_visible()
     other.page.evaluate(HOLD_READS)
     other.choose(again, f"{directory}/film.bin")
-    expect(uploads.get_by_text(re.compile(r"^Comparing with what has arrived: [1-9]\d %"))).to_be_visible()
+    expect(uploads.get_by_text(re.compile(r"^Comparing: [1-9]\d %"))).to_be_visible()
     assert not sent, sent
     other.page.evaluate("releaseReads()")
     expect(other.page.get_by_text("1 file uploaded")).to_be_visible()
@@ -87,11 +87,11 @@ def interrupt(browser, urls, name, password, directory):
     assert not other.errors, other.errors
 
 
-def continue_changed(browser, url, name, password, directory):
+def continue_changed(browser, url, name, password, directory, **stated):
     """A file has changed since its upload was interrupted, but not its size. No version mixes old and new bytes."""
     files = sign_in(name, password)
-    path = f"{name}/changed/draft.bin"
-    upload = files.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20}, status=201)
+    path = f"{name}/changed {len(stated)}/draft.bin"
+    upload = files.send("POST", "uploads", {"path": path, "parents": True, "size": 9 << 20, **stated}, status=201)
     files.send("PUT", f"uploads/{upload['id']}/chunks/1", bytes(4 << 20))
     ada = Visitor(browser, url)
     ada.sign_in(name, password)

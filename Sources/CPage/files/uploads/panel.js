@@ -157,7 +157,7 @@ export class UploadPanel {
         const {isBusy, isPaused, progress, secondsLeft, pace, counts, compared} = this.#queue;
         if (!isBusy) return "";
         if (isPaused) return `${Math.floor(progress * 100)} % done`;
-        if (compared !== null) return `Comparing with what has arrived: ${Math.floor(compared * 100)} %`;
+        if (compared !== null) return `Comparing: ${Math.floor(compared * 100)} %`;
         if (counts.pausing > 0 && counts.sending === 0) return "Waiting for the server";
         if (secondsLeft === null) return progress > 0 ? "Waiting for the server" : "Starting…";
         return `${format.duration(secondsLeft)} left · ${format.size(Math.round(pace.bytesPerSecond))}/s`;

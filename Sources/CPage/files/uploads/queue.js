@@ -10,7 +10,7 @@ import {Pace} from "./pace.js";
 import {canRead} from "./readable.js";
 import {sendFile} from "./transfer.js";
 import {Turns} from "./turns.js";
-import {discardUpload, fits, holding, rememberFile} from "./unfinished.js";
+import {discardUpload, fits, hasNameAndSize, holding, rememberFile} from "./unfinished.js";
 import {UnsentNote} from "./unsent.js";
 
 /** Browsers open six connections to a host. The others are for the list and a picture. */
@@ -67,11 +67,10 @@ export class UploadQueue extends EventTarget {
         return this.counts.waiting + this.counts.sending + this.counts.pausing > 0;
     }
 
-    /** From 0 to 1 while all uploads under way compare their files with what the server has. Otherwise null. */
+    /** From 0 to 1 while uploads compare their files with what the server has. Otherwise null. */
     get compared() {
-        const sending = [...this.#running].filter(({state}) => state === "sending");
-        if (sending.length === 0 || !sending.every(({isUnchecked}) => isUnchecked)) return null;
-        return Math.min(...sending.map(({compared}) => compared));
+        const comparing = [...this.#running].filter(({state, isUnchecked}) => state === "sending" && isUnchecked);
+        return comparing.length === 0 ? null : Math.min(...comparing.map(({compared}) => compared));
     }
 
     /** From 0 to 1. */
@@ -118,7 +117,8 @@ export class UploadQueue extends EventTarget {
     /** Goes on with interrupted uploads, and returns the files that belong to none of them. */
     continueWith(files) {
         const others = files.filter(file => {
-            const known = this.#interrupted.find(upload => fits(upload, file));
+            const known = this.#interrupted.find(upload => fits(upload, file))
+                ?? this.#interrupted.find(upload => hasNameAndSize(upload, file));
             if (known) this.#begin(known, file);
             return !known;
         });
@@ -357,7 +357,7 @@ export class UploadQueue extends EventTarget {
             this.#changed();
         };
         onProgress(0);
-        if (serverID === null || !await hasChunksOf(file, serverID, {signal, onProgress})) {
+        if (serverID === null || !fits(upload, file) || !await hasChunksOf(file, serverID, {signal, onProgress})) {
             // The old upload has reserved room that the new one may need.
             await this.#discard(upload);
             upload.path = `${folderID}/${name}`;

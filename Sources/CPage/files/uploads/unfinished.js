@@ -43,9 +43,13 @@ export function rememberFile(id, file) {
 }
 
 /** Whether an upload can go on with a file. Other bytes must not be mixed with its chunks. */
-export function fits({serverID, name, size, modifiedAt}, file) {
-    return file.size === size && file.name === (readFiles()[serverID] ?? name)
-        && (modifiedAt === null || file.lastModified === Date.parse(modifiedAt));
+export function fits(upload, file) {
+    const {modifiedAt} = upload;
+    return hasNameAndSize(upload, file) && (modifiedAt === null || file.lastModified === Date.parse(modifiedAt));
+}
+
+export function hasNameAndSize({serverID, name, size}, file) {
+    return file.size === size && file.name === (readFiles()[serverID] ?? name);
 }
 
 function lockName(id) {
