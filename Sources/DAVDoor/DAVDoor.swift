@@ -97,8 +97,11 @@ package struct DAVDoor: Sendable {
                 return try await BulkUpload.serve(request)
             }
             if try await SearchOperations.answer(request) { return }
-            try await self.respond(
-                to: request, at: try await request.locate(exchange.head.path))
+            let path = try await request.locate(exchange.head.path)
+            do throws(DAVProblem) { try await self.respond(to: request, at: path) } catch {
+                try await request.noteRefusal(error, at: path)
+                throw error
+            }
         } catch {
             if error == .noSuchCall { self.unknown.note(exchange.head) }
             await self.refuse(error, exchange)
@@ -191,7 +194,9 @@ package struct DAVDoor: Sendable {
     }
 
     private func refuse(_ problem: DAVProblem, _ exchange: DoorExchange) async {
-        let problem = ClientHabits(exchange.head).adapt(problem, of: exchange.head)
+        let habits = ClientHabits(exchange.head)
+        let problem = habits.adapt(problem, of: exchange.head)
+        exchange.extendFields { habits.explain(problem, of: exchange.head, in: &$0) }
         if problem.status == .unauthorized {
             exchange.extendFields {
                 $0.addChecked("WWW-Authenticate", "Basic realm=\"holdfast\", charset=\"UTF-8\"")

@@ -54,6 +54,22 @@ import Testing
         #expect(self.takesLast(self.outer) == nil)
     }
 
+    @Test func `each run with a refusal gives the folders above it a new tag`() {
+        let tags = [false, true, false, true].map { isRefused in
+            self.list(self.root, self.outer)
+            if isRefused { self.seen.noteRefusal(below: [self.outer.number], on: self.device) }
+            return self.seen.tag("2-9", of: self.outer.number, for: self.device)
+        }
+        #expect(tags == ["2-9", "2-9-r4", "2-9-r4", "2-9-r8"])
+    }
+
+    @Test func `a refusal leaves the tags of other folders and other devices`() throws {
+        let other = SeenItems.Device(named: "desktop".utf8, in: try #require(BucketName("ada")))
+        self.seen.noteRefusal(below: [self.outer.number], on: self.device)
+        #expect(self.seen.tag("2-9", of: self.outer.number, for: other) == "2-9")
+        #expect(self.seen.tag("3-9", of: self.inner.number, for: self.device) == "3-9")
+    }
+
     @Test(arguments: [(10, true), (11, false)])
     func `a client can delete a file as it was listed`(revision: UInt64, isTaken: Bool) {
         self.list(self.root)

@@ -70,6 +70,15 @@ struct ClientHabits {
         )
     }
 
+    /// Adds the reason for a refusal as a field. Sync clients read the body only if a transfer fails, and otherwise show the
+    /// person no more than the status.
+    func explain(_ problem: DAVProblem, of head: RequestHead, in fields: inout FieldBlock) {
+        guard self.isDesktopSync, head.method != .put, head.method != .get else { return }
+        do throws(FieldFault) { try fields.add("OC-ErrorString", problem.message) } catch {
+            // The message quotes a name with control characters. The body still has it.
+        }
+    }
+
     /// Throws if a file is in the way whose name differs only in letters, and the program takes both for different files.
     func checkTwin(at target: DAVTarget) throws(DAVProblem) {
         guard !self.foldsNames, let asked = target.path.names.last, let present = target.item?.name

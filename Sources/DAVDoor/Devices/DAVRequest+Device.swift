@@ -1,6 +1,7 @@
 import Catalog
 import DriveAccess
 import Gateway
+import HTTPSyntax
 import HTTPTransport
 import IORuntime
 import Primitives
@@ -21,6 +22,32 @@ extension DAVRequest {
     func noteCopy(of place: LocatedItem, in drive: BucketName) {
         guard let device = self.device(in: drive) else { return }
         self.seen.noteCopy(of: SeenItems.State(place.item), at: place.lineage, on: device)
+    }
+
+    /// Makes a sync client list the folders above a refused change again in its next run.
+    ///
+    /// After a 423 or a failed move the client records their tags as if the run had succeeded. It would then take its journal
+    /// for the server's state. Only this device gets new tags: a change of the drive would start another run on every device.
+    func noteRefusal(_ problem: DAVProblem, at path: DAVPath) async throws(DAVProblem) {
+        let isMove = self.head.method == Method("MOVE")
+        guard isMove || [.put, .delete, Method("MKCOL")].contains(self.head.method),
+            problem.status.rawValue < 500, ClientHabits(self.head).isDesktopSync
+        else { return }
+        var request = self
+        request.deadline = self.stepDeadline
+        try await request.noteRefusal(at: path)
+        if isMove { try await request.noteRefusal(at: TransferOperations.destination(request)) }
+    }
+
+    private func noteRefusal(at path: DAVPath) async throws(DAVProblem) {
+        guard case .item(let drive, let item) = path.place, let device = self.device(in: drive)
+        else { return }
+        for count in item.names.indices.reversed() {
+            let above = ItemPath(from: item.start, Array(item.names.prefix(count)))
+            if let folder = try await self.find(above, in: drive) {
+                return self.seen.noteRefusal(below: folder.place.lineage, on: device)
+            }
+        }
     }
 
     /// Renames a folder that a sync client replaces by a file. The client has deleted it, and the folder has kept what the

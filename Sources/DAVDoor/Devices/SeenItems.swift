@@ -71,6 +71,8 @@ package final class SeenItems: Sendable {
         var revision = VersionID(rawValue: 0)
         /// Of a folder: the copy has everything up to this change.
         var complete = VersionID(rawValue: 0)
+        /// Of a folder: how many listings there had been when a change below it was last refused.
+        var refusal: UInt64?
     }
 
     private struct Key: Hashable, Sendable {
@@ -85,7 +87,7 @@ package final class SeenItems: Sendable {
 
         private var recent: [Key: Listing] = [:]
         private var older: [Key: Listing] = [:]
-        private var count: UInt64 = 0
+        private(set) var count: UInt64 = 0
 
         subscript(key: Key) -> Listing? { self.recent[key] ?? self.older[key] }
 
@@ -159,6 +161,26 @@ package final class SeenItems: Sendable {
                 tables.copies.insert(copy, for: key, sizeBytes: Self.entryBytes)
             }
         }
+    }
+
+    /// Notes that the server has refused a change below some folders, so the device's copies of them are different.
+    package func noteRefusal(below folders: [ItemNumber], on device: Device) {
+        self.tables.withLock { tables in
+            for folder in folders {
+                let key = Key(device: device, item: folder)
+                var copy = tables.copies.peek(key) ?? Copy()
+                copy.refusal = tables.listings.count
+                tables.copies.insert(copy, for: key, sizeBytes: Self.entryBytes)
+            }
+        }
+    }
+
+    /// The tag by which a device's listings describe a folder. Each run with a refusal below the folder gives it a new one.
+    ///
+    /// - Parameter tag: the one that all other programs see.
+    package func tag(_ tag: String, of folder: ItemNumber, for device: Device) -> String {
+        let copy = self.tables.withLock { $0.copies.value(for: Key(device: device, item: folder)) }
+        return copy?.refusal.map { "\(tag)-r\($0)" } ?? tag
     }
 
     /// What a device has seen of the item that it deletes. Nil if this edge has listed no folder above it for the device.

@@ -23,6 +23,9 @@ struct Listing {
     var displayName: String?
 
     private let habits: ClientHabits
+    private let device: SeenItems.Device?
+    /// Whether the item is described in the listing of another folder, as a mount is.
+    private var isEntry = false
     private var after: [UInt8]?
     private(set) var isAtEnd = false
     /// The folder's change when the first of several pages was read, and the items that came since.
@@ -40,6 +43,7 @@ struct Listing {
         self.hasChildren = hasChildren
         self.request = request
         self.habits = ClientHabits(request.head)
+        self.device = request.device(in: drive)
     }
 
     /// The next part of the document; nil at the end.
@@ -121,6 +125,7 @@ struct Listing {
                 href: self.path(of: item, named: mount.name), wanted: self.wanted,
                 hasChildren: false, request: self.request)
             listing.mount = mount
+            listing.isEntry = true
             listing.displayName = mount.name.description
             if self.wanted.needsRoom {
                 listing.roomBytes = try await PropertyOperations.room(
@@ -133,7 +138,7 @@ struct Listing {
 
     private func noteListing(of place: LocatedItem) {
         // The client's dialogs list folders too, without tags.
-        guard self.wanted.hasTags, let device = self.request.device(in: self.drive) else { return }
+        guard self.wanted.hasTags, let device else { return }
         self.request.seen.noteListing(of: SeenItems.State(place.item), by: device)
     }
 
@@ -188,7 +193,12 @@ struct Listing {
             item: item, id: self.request.syncID(of: item, in: self.drive), owner: place.owner,
             role: role ?? place.role, mount: self.mount, locks: locks, roomBytes: self.roomBytes,
             displayName: isSelf ? self.displayName : nil)
-        if isSelf { view.tag = self.mounts.tag(of: item) }
+        if isSelf, !self.isEntry {
+            // Clients poll this tag of their top folder, so a refusal must not change it.
+            view.tag = self.mounts.tag(of: item)
+        } else if item.isFolder, let device {
+            view.tag = self.request.seen.tag(item.davTag, of: item.number, for: device)
+        }
         view.modified = self.habits.time(item.modified)
         PropertyOperations.describe(view, at: href, self.wanted, in: &answer)
     }

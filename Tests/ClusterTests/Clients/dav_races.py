@@ -157,6 +157,31 @@ def refused_move(race):
     race.expect("plans/9", "a/b/bottom", "a/middle", "new", "side/file", "top")
 
 
+def refused_folder(race):
+    """Somebody replaces a folder by one in other letters, while the device has new things in the old one. The person renames
+    theirs, as the refusal says. The runs before that change nothing in the drive, so they wake no other device."""
+    race.fill("plans/11/deep")
+    race.fill("plans/11/other")
+    race.owner.send("DELETE", race.file("plans/11/deep"), status=None)
+    for path in "a/b/theirs", "side/theirs":
+        race.put(f"plans/11/DEEP/{path}")
+    folder = race.device.folder / "plans/11"
+    (folder / "deep/a/b/new").write_text("new")
+    (folder / "other").rename(folder / "deep/side/other")
+    race.device.sync()
+    before = race.owner.send("GET", race.file("plans/11"))
+    for _ in range(2):
+        race.device.sync()
+        assert "The folder has DEEP already" in race.device.said(), race.device.requests()
+    assert race.owner.send("GET", race.file("plans/11")) == before
+    (folder / "deep").rename(folder / "mine")
+    race.device.sync()
+    assert race.device.sync(), race.device.said()[-2000:]
+    race.expect("plans/11/DEEP", "a/b/theirs", "side/theirs")
+    assert race.device.contents()["plans/11/mine/a/b/new"] == b"new"
+    race.expect("plans/11/mine/side/other", "a/b/bottom", "a/middle", "side/file", "top")
+
+
 def renamed_file_is_known(race):
     """Nobody is faster here. The client must not take its own renaming for an edit by somebody else."""
     race.put("plans/10/0")
@@ -177,5 +202,8 @@ for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), 
     for story in (edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
                   listing_follows, crash_after_move, refused_move, renamed_file_is_known):
         story(race)
+    # The client for ownCloud deletes unsent files in a folder that is gone.
+    if client is Device:
+        refused_folder(race)
 shutil.rmtree(work)
 print("sync clients lose no race")
