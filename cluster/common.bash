@@ -67,6 +67,15 @@ process_of() {
     echo "$pid"
 }
 
+# True while a node is ending. It has lost its command line then, but its last thread still has the ports.
+is_ending() {
+    local pid started
+    read -r pid started 2>/dev/null <"$dir/node-$1/pid" || return 1
+    [ "$(start_time "$pid")" = "$started" ] || return 1
+    grep -qsa . "/proc/$pid/cmdline" && return 1
+    grep -qs '^State:[[:space:]]*[^ZX[:space:]]' "/proc/$pid/task/"*/status
+}
+
 # True when somebody listens on the address.
 is_taken() { (exec 3<>"/dev/tcp/${1%:*}/${1##*:}") 2>/dev/null; }
 
@@ -129,7 +138,7 @@ await_nodes() {
 # Waits until a process has ended; false when it has not within so many seconds.
 await_end() {
     local deadline=$((SECONDS + $2))
-    while process_of "$1" >/dev/null; do
+    while process_of "$1" >/dev/null || is_ending "$1"; do
         [ "$SECONDS" -lt "$deadline" ] || return 1
         sleep 0.05
     done
