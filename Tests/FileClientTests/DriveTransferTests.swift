@@ -125,6 +125,24 @@ import Testing
         #expect(self.count("GET /v1/content/", world) == 1)
     }
 
+    @Test func `an archive that fills the disk leaves only whole files`() {
+        let world = EdgeWorld(pageKeys: 3)
+        for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
+        let disk = world.person.disk
+        disk.capacityBytes = UInt64(Self.files.values.map(\.count).reduce(0, +) / 2)
+        world.run(configure: Self.configure) { client, environment in
+            let progress = TransferProgress()
+            await #expect(throws: FileClientFault.self) {
+                try await client.get(Self.path("box"), into: "/out", progress: progress) { _ in }
+            }
+            let paths = disk.filePaths
+            #expect(paths.count == progress.counts.filesDone && !paths.isEmpty)
+            for path in paths {
+                #expect(try await environment.read(path) == Self.files[String(path.dropFirst(5))])
+            }
+        }
+    }
+
     @Test func `a drive is listed folder by folder, from its id on`() {
         let world = EdgeWorld(pageKeys: 2)
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }

@@ -112,6 +112,24 @@ struct ArchiveStoryTests {
         }
     }
 
+    @Test func `a batch whose chunks find no room stores none of its files`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.buckets.append(try #require(PersonName("ada")).drive)
+        try Stage(seed: 334, settings).tell(within: .seconds(900)) { stage in
+            let drive = try await DriveStage(stage)
+            // Room for metadata, and none for a segment of chunks.
+            for machine in stage.cluster.machines {
+                machine.disk.capacityBytes = machine.disk.usedBytes + 900 << 10
+            }
+            let sizes: [UInt64] = [10, 200_000, 20]
+            try await drive.storeArchive(sizes, storing: 0)
+            try await drive.checkUploads(0)
+            for machine in stage.cluster.machines { machine.disk.capacityBytes = 64 << 30 }
+            try await drive.storeArchive(sizes)
+            try await drive.checkArchive(sizes)
+        }
+    }
+
     @Test func `of two entries with one name the later is on top`() throws {
         var settings = SimulatedClusterSettings()
         settings.buckets.append(try #require(PersonName("ada")).drive)
@@ -287,8 +305,11 @@ private final class DriveStage {
 
     /// Sends files that are named by their places, until a machine says that it has stored all.
     ///
-    /// - Parameter names: after so many files the names begin again.
-    func storeArchive(_ sizes: [UInt64], names: Int = .max) async throws {
+    /// - Parameters:
+    ///   - names: after so many files the names begin again.
+    ///   - stored: how many files the machine must report, if not all.
+    func storeArchive(_ sizes: [UInt64], names: Int = .max, storing stored: Int? = nil) async throws
+    {
         let files = sizes.enumerated().flatMap { place, size in
             TarWriter.header(of: ArchiveEntry("\(place % names)", .file, sizeBytes: size))
                 + Self.content(size) + TarWriter.padding(after: size)
@@ -301,7 +322,7 @@ private final class DriveStage {
                     into: ItemPath([]), of: person.drive, by: Subject(person), DriveAccess(access),
                     on: loop)
                 let (report, _) = await upload.run(BytesSource(files + TarWriter.end))
-                guard report.files == sizes.count else { throw .unavailable("\(report)") }
+                guard report.files == stored ?? sizes.count else { throw .unavailable("\(report)") }
             }
         }
     }
