@@ -301,7 +301,7 @@ enum DriveSamples {
                 AnyQuery(changes),
                 AnyQuery(
                     SearchQuery(
-                        for: ItemName.folded("B"), below: path(""), in: world.drive, for: ada,
+                        for: FoldedName.of("B"), below: path(""), in: world.drive, for: ada,
                         limit: 1)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),
                 AnyQuery(SharesQuery(with: ada)),

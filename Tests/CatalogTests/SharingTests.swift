@@ -232,7 +232,7 @@ import Testing
                 let page = unwrap(
                     try world.ask(
                         SearchQuery(
-                            for: ItemName.folded(text), below: path(folder), in: world.drive,
+                            for: FoldedName.of(text), below: path(folder), in: world.drive,
                             for: ada, start: start, limit: 1)
                     ).found)
                 for place in page.items {

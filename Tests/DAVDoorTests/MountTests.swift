@@ -24,7 +24,7 @@ import Testing
         _ wanted: [MountPlan.Wanted], after table: MountTable = Self.table([]),
         taken: [String] = []
     ) -> [String] {
-        MountPlan.mounts(for: wanted, after: table, taken: Set(taken.map(ItemName.folded)))
+        MountPlan.mounts(for: wanted, after: table, taken: Set(taken.map(FoldedName.of)))
             .map(\.name.description)
     }
 

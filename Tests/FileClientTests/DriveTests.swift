@@ -86,11 +86,11 @@ import Testing
 
     @Test func `names that differ in case or accents are one name in a drive`() throws {
         var plan = UploadPlan(to: RemotePath(bucket: "ada"), isSingleFile: false)
-        for name in ["Docs/a", "docs/A", "e\u{301}", "\u{e9}", "other"] {
+        for name in ["Docs/a", "docs/A", "e\u{301}", "\u{e9}", "other", "ΟΔΟΣ", "οδος"] {
             try plan.add(fileInFolder: name, path: "in/\(name)", sizeBytes: 0)
         }
-        #expect(plan.namesakes.map(\.first.path) == ["in/Docs/a", "in/e\u{301}"])
-        #expect(plan.namesakes.map(\.second.path) == ["in/docs/A", "in/\u{e9}"])
+        #expect(plan.namesakes.map(\.first.path) == ["in/Docs/a", "in/e\u{301}", "in/ΟΔΟΣ"])
+        #expect(plan.namesakes.map(\.second.path) == ["in/docs/A", "in/\u{e9}", "in/οδος"])
     }
 
     @Test func `the content hash of a drive is compared block by block`() throws {

@@ -1,6 +1,4 @@
 package import Primitives
-// The normal forms of Unicode are in the standard library, and public only to packages that ask for them.
-@_spi(_Unicode) internal import Swift
 internal import Wire
 
 /// The number of a file or folder in its drive. It never changes and is never used again.
@@ -41,9 +39,9 @@ package struct ItemName: Hashable, Sendable, CustomStringConvertible {
     package let key: [UInt8]
 
     /// Nil unless the rules hold.
-    package init?(_ text: String) { self.init(utf8: Array(text.utf8), key: Self.key(of: text)) }
+    package init?(_ text: String) { self.init(utf8: Array(text.utf8), key: FoldedName.of(text)) }
 
-    /// - Parameter key: as `key(of:)` makes it.
+    /// - Parameter key: as `FoldedName` makes it.
     init?(utf8: [UInt8], key: [UInt8]) {
         guard CatalogLimits.itemNameBytes.contains(utf8.count),
             CatalogLimits.itemKeyBytes.contains(key.count), ObjectKey.isWellFormed(utf8),
@@ -63,30 +61,6 @@ package struct ItemName: Hashable, Sendable, CustomStringConvertible {
     static let root = ItemName()
 
     package var description: String { String(decoding: self.utf8, as: UTF8.self) }
-
-    /// The key of a name, or of a part of one.
-    package static func folded(_ text: String) -> [UInt8] { Self.key(of: text) }
-
-    private static func key(of text: String) -> [UInt8] {
-        if text.utf8.allSatisfy({ $0 < 0x80 }) {
-            return text.utf8.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }
-        }
-        var folded = String.UnicodeScalarView()
-        for scalar in text._nfc { folded.append(Self.fold(scalar)) }
-        var key = String.UnicodeScalarView()
-        for scalar in String(folded)._nfc { key.append(scalar) }
-        return Array(String(key).utf8)
-    }
-
-    /// Simple case folding: the small letter of the capital one, where each is one character.
-    private static func fold(_ scalar: Unicode.Scalar) -> Unicode.Scalar {
-        let capital = Self.only(scalar.properties.uppercaseMapping) ?? scalar
-        return Self.only(capital.properties.lowercaseMapping) ?? capital
-    }
-
-    private static func only(_ text: String) -> Unicode.Scalar? {
-        text.unicodeScalars.count == 1 ? text.unicodeScalars.first : nil
-    }
 }
 
 extension ItemName: WireMessage {

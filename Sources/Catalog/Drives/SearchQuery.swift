@@ -11,7 +11,7 @@ package struct SearchQuery: Query {
     package let drive: BucketName
     package let subject: Subject
     package let folder: ItemPath
-    /// As `ItemName.folded` makes it.
+    /// As `FoldedName.of` makes it.
     package let text: [UInt8]
     /// Where the page before ended; empty: the first page.
     package let start: [SearchPlace]

@@ -1,5 +1,5 @@
-import Catalog
 import Documents
+import Primitives
 
 /// What must hold of a file that a client searches for (RFC 5323 §5.4 to §5.12).
 package indirect enum SearchCondition: Equatable {
@@ -59,7 +59,7 @@ package indirect enum SearchCondition: Equatable {
     private static func holds(_ comparison: Comparison, _ value: Value, _ literal: String) -> Bool {
         switch value {
         case .text(let text):
-            let (text, other) = (ItemName.folded(text), ItemName.folded(literal))
+            let (text, other) = (FoldedName.of(text), FoldedName.of(literal))
             return switch comparison {
             case .like: self.isLike(text, other)
             case .equal: text == other

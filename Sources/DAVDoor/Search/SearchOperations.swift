@@ -90,7 +90,7 @@ enum SearchOperations {
         }
         guard words.elementsEqual(["files", "search"]) else { throw .noSuchCall }
         let term = try await ClientForm(request.exchange)["term"] ?? ""
-        guard !ItemName.folded(term).isEmpty else { throw .malformed("term is missing") }
+        guard !FoldedName.of(term).isEmpty else { throw .malformed("term is missing") }
         let wish = TreeSearch.Wish(
             condition: .compares(.like, property: "displayname", with: "%\(term)%"),
             limit: self.mostEntries)

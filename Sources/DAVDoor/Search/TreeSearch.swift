@@ -52,7 +52,7 @@ struct TreeSearch {
                 self.add([mount.place], in: item.drive, to: &found)
             }
         }
-        let text = ItemName.folded(wish.condition.namePart)
+        let text = FoldedName.of(wish.condition.namePart)
         var left = Self.mostItems
         for (drive, folder) in folders {
             var start: [SearchPlace] = []

@@ -75,7 +75,7 @@ package struct TarUpload: Sendable {
             // The folded paths of the entries that are read and not yet stored.
             var pending: Set<[UInt8]> = []
             func record(_ stored: [Stored]) {
-                for one in stored { pending.remove(ItemName.folded(one.entry.path)) }
+                for one in stored { pending.remove(FoldedName.of(one.entry.path)) }
                 report.add(stored)
             }
             func wait(untilRunning most: Int) async {
@@ -98,7 +98,7 @@ package struct TarUpload: Sendable {
             do throws(Fault) {
                 var reader = TarReader()
                 while let entry = try await self.nextEntry(of: body, &reader, &report) {
-                    let key = ItemName.folded(entry.path)
+                    let key = FoldedName.of(entry.path)
                     if pending.contains(key) {
                         await beginBatch()
                         await wait(untilRunning: 0)

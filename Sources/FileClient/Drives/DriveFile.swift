@@ -98,7 +98,7 @@ package struct DrivePath: Sendable {
     package func names(below folder: DrivePath) -> [String]? {
         guard folder.words.count <= self.words.count else { return nil }
         let isBelow = zip(folder.words, self.words).allSatisfy {
-            $0.lowercased() == $1.lowercased()
+            FoldedName.of($0) == FoldedName.of($1)
         }
         return isBelow ? Array(self.words[folder.words.count...]) : nil
     }

@@ -57,7 +57,7 @@ struct SameFiles {
         else { return Verdict(unknown: uploads) }
         var verdict = Verdict()
         for upload in uploads {
-            guard let file = there[DriveClient.folded(Self.split(upload.key).name)] else {
+            guard let file = there[FoldedName.of(Self.split(upload.key).name)] else {
                 verdict.new.append(upload)
                 continue
             }
@@ -101,14 +101,11 @@ extension DriveClient {
         let stamp: FileStamp?
     }
 
-    /// Names that differ only in case, or in how they write a letter with an accent, are one name in a drive.
-    static func folded(_ name: String) -> String { name.lowercased() }
-
     /// The files in a folder, by their folded names. Nil if this is no folder, or if an edge of an older release has
     /// answered.
-    func hashes(inFolder path: String) async throws(FileClientFault) -> [String: HashedFile]? {
+    func hashes(inFolder path: String) async throws(FileClientFault) -> [[UInt8]: HashedFile]? {
         let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
-        var files: [String: HashedFile] = [:]
+        var files: [[UInt8]: HashedFile] = [:]
         var page: JSONValue?
         let folder: JSONValue?
         do throws(FileClientFault) {
@@ -126,7 +123,7 @@ extension DriveClient {
                     throw .malformedAnswer(subject: path)
                 }
                 let sizeBytes = entry["size"].flatMap(DriveFile.size) ?? 0
-                files[Self.folded(name)] = HashedFile(
+                files[FoldedName.of(name)] = HashedFile(
                     sizeBytes: sizeBytes, contentHash: entry["content_hash"]?.text,
                     stamp: FileStamp(
                         sizeBytes: sizeBytes, modified: DriveFile.time(entry["modified_at"]?.text),

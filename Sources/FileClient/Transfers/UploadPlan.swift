@@ -88,10 +88,10 @@ package struct UploadPlan: Sendable {
 
     /// Pairs of files whose keys are one name in a drive: they differ only in case, or in how accents are written.
     package var namesakes: [(first: PlannedUpload, second: PlannedUpload)] {
-        var firsts: [String: PlannedUpload] = [:]
+        var firsts: [[UInt8]: PlannedUpload] = [:]
         var pairs: [(PlannedUpload, PlannedUpload)] = []
         for upload in self.uploads {
-            let name = upload.key.lowercased()
+            let name = FoldedName.of(upload.key)
             if let first = firsts[name] {
                 pairs.append((first, upload))
             } else {

@@ -11,7 +11,7 @@ enum SearchOperations {
     static func search(_ request: FilesRequest) async throws(Problem) {
         let subject = try request.subject
         let part = request.parameter("q") ?? ""
-        let text = ItemName.folded(part)
+        let text = FoldedName.of(part)
         guard (1...CatalogLimits.itemNameBytes.upperBound).contains(part.utf8.count),
             (1...CatalogLimits.itemKeyBytes.upperBound).contains(text.count)
         else { throw .invalid("q", "q must be a part of a name") }
