@@ -7,6 +7,7 @@ usage: sync_costs.py HOLDFAST CLUSTER_DIRECTORY [--files N] [--megabytes M]
 """
 
 import argparse
+import math
 import os
 import pathlib
 import random
@@ -19,6 +20,7 @@ import urllib.request
 
 from files_client import edges, operate, sign_in, signal_node, wait
 from sync_client import Device
+from weak_line import WeakLine
 
 parser = argparse.ArgumentParser(usage=__doc__)
 parser.add_argument("program")
@@ -104,6 +106,30 @@ def moved_folder():
     assert one.contents() == two.contents()
 
 
+def bulk_calls():
+    """A client that is offered the bulk call sends a hundred files in one request. Version 3.7 has the call, and is offered it
+    only under a newer name, since it can't send an empty file in this way."""
+    line = WeakLine(edges[0], limit_bytes=1 << 40)
+    line.replacements[b"mirall/3."] = b"mirall/9."
+    person = name + "-bulk"
+    token = sign_in(person, operate("add", person)).token
+    sender = Device(work, "sender", person, token, f"http://{line.address}")
+    receiver = Device(work, "receiver", person, token, f"http://{edges[1]}")
+    (sender.folder / "many").mkdir()
+    files = [sender.folder / "many" / f"ä {number}" for number in range(options.files)]
+    for date in 1_600_000_000, 1_700_000_000:
+        for file in files:
+            file.write_bytes(chance.randbytes(1_000))
+            os.utime(file, (date, date))
+        assert "PUT" not in dict(sync(sender, f"{options.files} files go in by bulk calls"))
+        calls = sender.said().count('/remote.php/dav/bulk" has X-Request-ID')
+        assert calls == math.ceil(options.files / 100), calls
+    files[0].rename(sender.folder / "many" / "renamed")
+    assert [method for method, _ in others(sync(sender, "one of them is renamed"))] == ["MOVE"]
+    sync(receiver, "they come out")
+    assert sender.contents() == receiver.contents()
+
+
 def fetched(device):
     """How much of the large file the client has written under another name."""
     return sum(file.stat().st_size for file in device.folder.glob(".large.~*"))
@@ -145,6 +171,7 @@ small_files()
 no_change()
 one_change()
 moved_folder()
+bulk_calls()
 large_file()
 shutil.rmtree(work)
 print("clients ask for what has changed, and send only that")

@@ -14,6 +14,7 @@ class WeakLine:
         self.is_cut = False
         self.sockets = []
         self.traps = {}
+        self.replacements = {}  # Bytes that a client sends -> those that the server gets.
         self.listener = socket.create_server(("127.0.0.1", 0))
         # What the system keeps for the server counts as sent for the client. Large buffers would take whole chunks.
         self.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
@@ -62,6 +63,8 @@ class WeakLine:
                     while counts and len(some) > 1 << 13 and self.left_bytes <= 0 and not self.is_cut:
                         self.state.wait()
                     self.left_bytes -= len(some) if counts else 0
+                for old, new in self.replacements.items() if counts else ():
+                    some = some.replace(old, new)
                 target.sendall(some)
         except OSError:
             pass
