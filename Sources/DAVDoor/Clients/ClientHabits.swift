@@ -106,8 +106,8 @@ extension DAVRequest {
         self.hasConditions ? target.precondition : .none
     }
 
-    /// Throws if a sync client lists or deletes something whose folder is missing. The item may have moved with the folder.
-    /// After a 404 the client would forget the item, and never notice that the server still has it.
+    /// Throws if a sync client lists something whose folder is missing. The item may have moved with the folder. After a 404
+    /// the client would skip the item, and never notice what has changed in it.
     func checkFolder(ofMissing item: ItemPath, in drive: BucketName) async throws(DAVProblem) {
         let habits = ClientHabits(self.head)
         guard habits.isDesktopSync, !item.names.isEmpty else { return }

@@ -172,13 +172,23 @@ enum FileOperations {
     }
 
     static func delete(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
+        do throws(DAVProblem) { try await self.findAndDelete(request, path) } catch {
+            guard error.status == .notFound, ClientHabits(request.head).isDesktopSync else {
+                throw error
+            }
+            // The item may have moved with a folder. After a 404 the client would forget it, and never notice that the server
+            // still has it.
+            throw DAVProblem(.preconditionFailed, "Somebody has moved or deleted it. Sync again")
+        }
+    }
+
+    private static func findAndDelete(_ request: DAVRequest, _ path: DAVPath)
+        async throws(DAVProblem)
+    {
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place,
             ClientHabits(request.head).mayDelete(place, by: target.path)
-        else {
-            try await request.checkFolder(ofMissing: target.path, in: target.drive)
-            throw .notFound
-        }
+        else { throw .notFound }
         try await request.check(target, .membership)
         if let mount = path.mount, path.isMount {
             return try await MountOperations.hide(mount, request)

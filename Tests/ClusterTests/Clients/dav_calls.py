@@ -47,7 +47,10 @@ def habits():
     assert send("GET", top + "a", status=200)[1] == b"by Windows"
     send("MOVE", top + "b", status=201, Destination=top + "B", **DESKTOP)
     # Another device has the file under its new name already, and deletes the old one.
-    send("DELETE", top + "b", status=404, **DESKTOP)
+    send("DELETE", top + "b", status=412, **DESKTOP)
+    # A sync client must look again for whatever it misses. Others are told that it is gone.
+    send("DELETE", top + "none", status=412, **DESKTOP)
+    send("DELETE", top + "none", status=404)
     assert send("GET", top + "B", status=200)[1] == b"b"
 
     folder = "/remote.php/dav/uploads/dora/habits"

@@ -80,6 +80,13 @@ def deletion_follows(race):
     race.owner.send("GET", f"content/{race.name}/plans/c/b/other", status=404)
 
 
+def both_delete(race):
+    """Somebody else deletes the same file first. The client's next run succeeds."""
+    race.fill("plans/12")
+    race.delete("plans/12/a/middle", lambda: race.owner.send("DELETE", race.file("plans/12/a/middle"), status=None))
+    race.expect("plans/12", "a/b/bottom", "side/file", "top")
+
+
 def new_files_stay(race):
     """The client overlooks a new file two levels down, and can't know one that comes after its listing."""
     race.fill("plans/1")
@@ -199,8 +206,8 @@ def renamed_file_is_known(race):
 work = pathlib.Path(tempfile.mkdtemp())
 for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
     race = Race(f"{name}-{os.urandom(3).hex()}", client, is_shared)
-    for story in (edit_wins, deletion_follows, new_files_stay, moved_folder_stays, folder_returns, own_changes_go,
-                  listing_follows, crash_after_move, refused_move, renamed_file_is_known):
+    for story in (edit_wins, deletion_follows, both_delete, new_files_stay, moved_folder_stays, folder_returns,
+                  own_changes_go, listing_follows, crash_after_move, refused_move, renamed_file_is_known):
         story(race)
     # The client for ownCloud deletes unsent files in a folder that is gone.
     if client is Device:
