@@ -138,7 +138,8 @@ import Testing
             let paths = disk.filePaths
             #expect(paths.count == progress.counts.filesDone && !paths.isEmpty)
             for path in paths {
-                #expect(try await environment.read(path) == Self.files[String(path.dropFirst(5))])
+                let bytes = try await environment.read(path)
+                #expect(bytes == Self.files[String(path.trimmingPrefix("/out/"))])
             }
         }
     }
