@@ -80,7 +80,7 @@ struct DrivePaths {
         guard !Self.isFolder(key), let path = ItemPath(key: key) else {
             throw .unusablePath(
                 "a drive has files and folders: no part of a path may be empty, . or .., or have "
-                    + "more than 255 bytes")
+                    + "a control character or more than 255 bytes")
         }
         return path
     }
