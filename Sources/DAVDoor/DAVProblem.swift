@@ -74,6 +74,9 @@ package struct DAVProblem: Error, Equatable {
     static let noFolder = DAVProblem(
         .conflict, "The folder that this should be in does not exist. Make it first")
     static let failed = DAVProblem(.preconditionFailed, "A condition of the request does not hold")
+    /// For sync clients, which forget an item after a 404. It may have moved with a folder, and still be there.
+    static let moved = DAVProblem(
+        .preconditionFailed, "Somebody has moved or deleted it. Sync again")
     static let locked = DAVProblem(
         .locked, "Somebody has locked this. Try again when they have finished",
         condition: "lock-token-submitted")

@@ -60,6 +60,15 @@ struct DAVRequest {
 
     /// The place that the path of a URL names. It may be in another drive that is mounted in the person's own.
     func locate(_ path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
+        let place = try await self.locate(inAnyLetters: path)
+        if place.mount != nil {
+            try ClientHabits(self.head).checkMount(of: place, for: self.head.method)
+        }
+        return place
+    }
+
+    /// The same, even if the path has the name of a mount in other letters.
+    func locate(inAnyLetters path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
         let path = try DAVPath(path, for: self.person)
         guard path.isInTree, !path.names.isEmpty else { return path }
         let mounts = try await solving { () throws(DriveFault) in

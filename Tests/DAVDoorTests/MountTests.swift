@@ -37,9 +37,9 @@ import Testing
         ]
         #expect(
             Self.names(wanted) == [
-                "Plans", "PLANS (carl)", "plans (carl 2)", "a.txt", "a (carl).txt",
+                "Plans (anna)", "PLANS (carl)", "plans (carl 2)", "a (anna).txt", "a (carl).txt",
             ])
-        #expect(Self.names([wanted[0]], taken: ["plans"]) == ["Plans (anna)"])
+        #expect(Self.names([wanted[0]], taken: ["plans (anna)"]) == ["Plans (anna 2)"])
     }
 
     @Test func `a name stays until an own item gets it`() throws {
@@ -49,7 +49,7 @@ import Testing
         let second = MountPlan.mounts(for: [wanted[1]], after: Self.table(first), taken: [])
         #expect(second == [first[1]])
         let hidden = Self.table(first, hidden: [wanted[0].item])
-        #expect(Self.names(wanted, after: hidden) == ["Plans (carl)", "Plans (anna)"])
+        #expect(Self.names(wanted, after: hidden) == ["Plans (carl)", "Plans (anna 2)"])
     }
 
     @Test func `a long part behind a dot leaves room to tell two files apart`() throws {
@@ -59,13 +59,14 @@ import Testing
             try Self.wanted(name, of: "carl", isFolder: false),
         ]
         let names = Self.names(wanted)
-        #expect(names[0] == name && names[1].hasSuffix("x (carl)") && names.count == 2)
+        #expect(
+            names[0].hasSuffix("x (anna)") && names[1].hasSuffix("x (carl)") && names.count == 2)
     }
 
     @Test func `long names are shortened, and names that can't be have another one`() throws {
         let long = try Self.wanted(String(repeating: "ä", count: 127) + "b", of: "anna")
-        #expect(Self.names([long], taken: [long.name])[0].hasSuffix("ä (anna)"))
-        #expect(Self.names([try Self.wanted("..", of: "anna")]) == ["Shared"])
+        #expect(Self.names([long])[0].hasSuffix("ä (anna)"))
+        #expect(Self.names([try Self.wanted("..", of: "anna")]) == ["Shared (anna)"])
     }
 
     @Test func `a path leads into the mount that has its first name`() throws {

@@ -1,5 +1,6 @@
 import Catalog
 import Documents
+import DriveAccess
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -81,13 +82,30 @@ struct ClientHabits {
 
     /// Throws if a file is in the way whose name differs only in letters, and the program takes both for different files.
     func checkTwin(at target: DAVTarget) throws(DAVProblem) {
-        guard !self.foldsNames, let asked = target.path.names.last, let present = target.item?.name
+        guard let asked = target.path.names.last, let present = target.item?.name else { return }
+        try self.checkTwin(asked, of: present)
+    }
+
+    /// Throws if a path has the name of a mount in other letters. The program means a folder of the person's own then, whose
+    /// files must not get into another drive.
+    func checkMount(of path: DAVPath, for method: Method) throws(DAVProblem) {
+        guard let present = path.mount?.name, let asked = path.treeName,
+            self.tellsApart(asked, present)
         else { return }
+        guard [.get, .head, Method("PROPFIND")].contains(method) else {
+            return try self.checkTwin(asked, of: present)
+        }
+        throw self.isDesktopSync ? .moved : .notFound
+    }
+
+    private func tellsApart(_ one: ItemName, _ other: ItemName) -> Bool {
+        guard !self.foldsNames else { return false }
         // Two forms of one letter are two names on Linux, and the same name on a Mac.
-        let isSame =
-            self.isDesktopSync
-            ? asked.utf8 == present.utf8 : asked.description == present.description
-        guard !isSame else { return }
+        return self.isDesktopSync ? one.utf8 != other.utf8 : one.description != other.description
+    }
+
+    private func checkTwin(_ asked: ItemName, of present: ItemName) throws(DAVProblem) {
+        guard self.tellsApart(asked, present) else { return }
         // After any other status these clients put off deleting folders, until the person has renamed the file.
         throw DAVProblem(
             self.isDesktopSync ? .locked : .conflict,
@@ -114,10 +132,7 @@ extension DAVRequest {
         let path = ItemPath(from: item.start, item.names.dropLast())
         guard let folder = try await self.find(path, in: drive),
             habits.means(folder.place, by: path)
-        else {
-            throw DAVProblem(
-                .preconditionFailed, "Somebody has moved or deleted the folder. Sync again")
-        }
+        else { throw .moved }
     }
 
     /// What must hold of a file that gets new bytes. Throws if they would replace what the client doesn't know.

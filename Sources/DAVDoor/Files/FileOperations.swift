@@ -158,27 +158,33 @@ enum FileOperations {
         guard request.head.contentLength == 0 else {
             throw DAVProblem(.unsupportedMediaType, "MKCOL takes no body")
         }
+        let place: LocatedItem
         let target = try await request.target(path)
-        if target.place != nil {
-            // Clients go on as if a folder that has the name already were the one that they meant.
-            try ClientHabits(request.head).checkTwin(at: target)
-            throw DAVProblem(DriveRefusal.nameTaken)
+        do throws(DAVProblem) { place = try await self.createFolder(at: target, request) } catch {
+            guard error == DAVProblem(DriveRefusal.nameTaken) else { throw error }
+            // Clients go on as if a folder that has the name already were the one that they meant. Another request may
+            // just have made it.
+            let present = target.place == nil ? try await request.target(path) : target
+            try ClientHabits(request.head).checkTwin(at: present)
+            throw error
         }
+        await self.respond(place, in: target.drive, isNew: true, request)
+    }
+
+    private static func createFolder(
+        at target: DAVTarget, _ request: DAVRequest
+    ) async throws(DAVProblem) -> LocatedItem {
+        guard target.place == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         guard target.folder?.item.isFolder == true else { throw .noFolder }
         try await request.check(target, .membership)
-        let place = try await request.change(
+        return try await request.change(
             CreateFolder(target.path, in: target.drive, by: request.subject))
-        await self.respond(place, in: target.drive, isNew: true, request)
     }
 
     static func delete(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         do throws(DAVProblem) { try await self.findAndDelete(request, path) } catch {
-            guard error.status == .notFound, ClientHabits(request.head).isDesktopSync else {
-                throw error
-            }
-            // The item may have moved with a folder. After a 404 the client would forget it, and never notice that the server
-            // still has it.
-            throw DAVProblem(.preconditionFailed, "Somebody has moved or deleted it. Sync again")
+            throw error.status == .notFound && ClientHabits(request.head).isDesktopSync
+                ? .moved : error
         }
     }
 

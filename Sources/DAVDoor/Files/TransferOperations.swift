@@ -19,6 +19,12 @@ enum TransferOperations {
     }
 
     static func destination(_ request: DAVRequest) async throws(DAVProblem) -> DAVPath {
+        try await request.locate(self.destinationPath(request))
+    }
+
+    private static func destinationPath(_ request: DAVRequest) throws(DAVProblem) -> ArraySlice<
+        UInt8
+    > {
         guard let text = request.head.fields.stated("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
         else { throw .malformed("Destination must be a URL") }
@@ -26,7 +32,7 @@ enum TransferOperations {
         guard host == nil || own == nil || host == own else {
             throw DAVProblem(.badGateway, "Nothing can be copied or moved to another server")
         }
-        return try await request.locate(path)
+        return path
     }
 
     private static func transfer(
@@ -37,10 +43,11 @@ enum TransferOperations {
         guard let place = source.place, habits.means(place, by: source.path) else {
             throw .notFound
         }
-        let destination = try await self.destination(request)
         if isMove, let mount = path.mount, path.isMount {
+            let destination = try await request.locate(inAnyLetters: self.destinationPath(request))
             return try await MountOperations.rename(mount, to: destination, request)
         }
+        let destination = try await self.destination(request)
         if isMove {
             try await request.renewListedTags(from: place.item, at: place.lineage, in: source.drive)
         }

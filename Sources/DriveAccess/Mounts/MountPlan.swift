@@ -3,12 +3,15 @@ import Primitives
 
 /// Gives mounts their names. An item keeps its name for as long as it is mounted, unless an item of the own drive gets the
 /// same one.
+///
+/// Each name says whose the item is. A sync client merges a folder of its device with the server's folder of that name. If a
+/// share were called `Photos`, the first sync would send the person's own photos to the owner.
 package enum MountPlan {
     /// An item of another drive that a person should find in their own.
     package struct Wanted: Equatable, Sendable {
         package let item: DriveItem
         package let name: String
-        /// Whose it is, to tell apart what has the same name.
+        /// Whose it is.
         package let from: String
         package let isFolder: Bool
 
@@ -31,30 +34,19 @@ package enum MountPlan {
             items.contains($0.item) && used.insert($0.name.key).inserted
         }
         let kept = Set(mounts.map(\.item))
-        // The person may have chosen the former name.
-        let former = Dictionary(table.mounts.map { ($0.item, $0.name) }) { first, _ in first }
         for item in wanted where !kept.contains(item.item) {
             guard mounts.count < CatalogLimits.mountsPerPerson else { break }
-            let name = self.names(for: item, former[item.item]).first {
-                used.insert($0.key).inserted
-            }
+            let name = self.names(for: item).first { used.insert($0.key).inserted }
             if let name { mounts.append(Mount(item.item, named: name)) }
         }
         return mounts
     }
 
-    /// `Plans`, `Plans (anna)`, `Plans (anna 2)` and so on.
-    private static func names(
-        for item: Wanted, _ former: ItemName?
-    ) -> some Sequence<ItemName> {
-        let name = former ?? ItemName(item.name) ?? ItemName("Shared")
-        return (0...).lazy.compactMap { (count: Int) -> ItemName? in
-            let mark =
-                switch count {
-                case 0: ""
-                case 1: " (\(item.from))"
-                default: " (\(item.from) \(count))"
-                }
+    /// `Plans (anna)`, `Plans (anna 2)` and so on.
+    private static func names(for item: Wanted) -> some Sequence<ItemName> {
+        let name = ItemName(item.name) ?? ItemName("Shared")
+        return (1...).lazy.compactMap { (count: Int) -> ItemName? in
+            let mark = count == 1 ? " (\(item.from))" : " (\(item.from) \(count))"
             return name?.with(mark, isFolder: item.isFolder)
         }
     }

@@ -105,7 +105,7 @@ def versions():
     api("carl").send("PUT", "content/carl/versions/a.txt?parents=true", b"first", status=201)
     share = api("carl").send("GET", "files?path=carl/versions")["id"]
     api("carl").send("POST", f"files/{share}/grants", {"username": "dora", "role": "editor"}, status=201)
-    file = f"{TREE}dora/versions/a.txt"
+    file = f"{TREE}dora/versions%20%28carl%29/a.txt"
     wait("the share appears", lambda: send("GET", file)[0].status == 200)
     send("PUT", file, b"second", 204)
     ((_, values),) = properties(file, ["oc:fileid", "oc:id"]).items()
@@ -185,10 +185,10 @@ def shares():
     made = call("POST", f"{base}/shares", wanted)
     assert made["permissions"] == 1 and made["item_type"] == "folder" and made["path"] == "/given"
     assert 0 < int(made["id"]) < 2**31
-    place = f"{TREE}carl/given/a.txt"
+    place = f"{TREE}carl/given%20%28dora%29/a.txt"
     wait("carl has it", lambda: send("GET", place, user="carl")[0].status == 200)
     (mine,) = [one for one in call("GET", f"{base}/shares?shared_with_me=true", user="carl")
-               if one["path"] == "/given"]
+               if one["path"] == "/given (dora)"]
     assert mine["uid_owner"] == "dora" and mine["permissions"] == 1
     send("PUT", place, b"x", 403, user="carl")
     changed = call("PUT", f"{base}/shares/{made['id']}", {"permissions": "31"})
@@ -237,15 +237,15 @@ def kinds_of_shares():
         "GET", f"{SHARES}/sharees?search=davcrew&itemType=file")["exact"]["groups"]] == [crew])
     made = call("POST", f"{SHARES}/shares", {"path": "/crewed", **crew})
     assert made["share_type"] == 1 and made["permissions"] == stated["default_permissions"], made
-    wait("a member has it", lambda: send("PUT", f"{TREE}carl/crewed/a", b"a", user="carl")[0].status == 201)
+    wait("a member has it", lambda: send("PUT", f"{TREE}carl/crewed%20%28dora%29/a", b"a", user="carl")[0].status == 201)
 
     # An editor can't share, and a manager can.
     assert stated["resharing"]
     handed = api("dora").send("GET", "files?path=dora/handed")["id"]
-    link = {"path": "/handed", "shareType": "3"}
+    link = {"path": "/handed (dora)", "shareType": "3"}
     for role, letters, status in (("editor", "SGDNVCK", 403), ("manager", "SRGDNVCK", 200)):
         api("dora").send("POST", f"files/{handed}/grants", {"username": "carl", "role": role}, status=None)
-        place = f"{TREE}carl/handed/"
+        place = f"{TREE}carl/handed%20%28dora%29/"
         wait(f"carl is {role}", lambda: send("PROPFIND", place, user="carl", Depth="0")[0].status == 207
              and properties(place, ["oc:permissions"], user="carl")[place]["permissions"] == letters)
         call("POST", f"{SHARES}/shares", link, status, user="carl")
@@ -254,7 +254,8 @@ def kinds_of_shares():
     public = stated["public"]
     assert public["enabled"] and not public["password"]["enforced"] and not public["expire_date"]["enabled"]
     assert public["upload"] and public["multiple_links"]
-    links = [call("POST", f"{SHARES}/shares", link | {"permissions": permissions}) for permissions in ("1", "15")]
+    links = [call("POST", f"{SHARES}/shares", link | {"path": "/handed", "permissions": permissions})
+             for permissions in ("1", "15")]
     assert all(made["password"] is made["expiration"] is None for made in links), links
     assert [b'type="file"' in send("GET", made["url"].removeprefix(url), status=200, user=None)[1]
             for made in links] == [False, True]
@@ -329,7 +330,7 @@ def tags():
     def is_there():
         listing = properties(top, ["d:getetag", "oc:permissions"], "1")
         assert known.setdefault(listing[top]["getetag"], listing) == listing
-        return f"{top}lent/" in listing
+        return f"{top}lent%20%28carl%29/" in listing
 
     for role in ("viewer", "editor", "viewer"):
         carl.send("POST", f"files/{lent}/grants", {"username": "dora", "role": role}, status=201)

@@ -1,6 +1,7 @@
 """Names that differ only in capital letters or in the form of an accent. To most programs they are two files, and to a drive
 one: nothing may be deleted because of that."""
 
+import concurrent.futures
 import hashlib
 import os
 import re
@@ -28,6 +29,18 @@ def requests():
     assert send("GET", other, status=200, User_Agent=finder)[1] == b"only copy"
     send("DELETE", other, status=204, User_Agent=finder)
     send("DELETE", "/dav/dora/Letters", status=204)
+
+
+def twins_at_once():
+    """Of two folders that a client makes at the same moment, the second is refused as a twin. After a 405 it would merge them."""
+    def make(name):
+        return send("MKCOL", f"{TREE}/twins/{name}", User_Agent="Mozilla/5.0 (Linux) mirall/3.7.3")[0].status
+
+    send("MKCOL", f"{TREE}/twins", status=201)
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        for number in range(20):
+            assert sorted(pool.map(make, (f"%C3%B6{number}", f"o%CC%88{number}"))) == [201, 423]
+    send("DELETE", f"{TREE}/twins", status=204)
 
 
 def rclone():
@@ -113,6 +126,7 @@ def dates():
 
 def check():
     requests()
+    twins_at_once()
     rclone()
     rclone_by_s3()
     folders()

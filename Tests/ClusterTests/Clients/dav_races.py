@@ -9,7 +9,7 @@ import shutil
 import tempfile
 
 from files_client import edges, operate, sign_in, wait
-from sync_client import Device, OwnCloudDevice
+from sync_client import Device, OwnCloudDevice, rename_share
 from weak_line import WeakLine
 
 
@@ -26,6 +26,7 @@ class Race:
             person = f"{name}-guest"
             token = sign_in(person, operate("add", person)).token
             self.owner.send("POST", f"{self.file('plans')}/grants", {"username": person, "role": "editor"}, status=201)
+            wait("the guest has the folder", lambda: rename_share(f"http://{edges[0]}", person, token, "plans", name))
         self.line = WeakLine(edges[0], limit_bytes=1 << 30)
         self.device = client(work, name, person, token, f"http://{self.line.address}")
         wait("the device has the folder", lambda: self.device.sync() and self.device.paths())

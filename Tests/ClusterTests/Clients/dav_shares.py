@@ -8,6 +8,7 @@ from dav_client import TREE, api, passwords, properties, run, send, snapshot, sy
 from files_client import edges, operate, sign_in, wait
 
 LETTERS = ["oc:permissions"]
+LOOK, REPORT, TEAM = map(urllib.parse.quote, ("Look (carl)", "report (carl).pdf", "davteam (team)"))
 
 
 def root(user="dora", at=0):
@@ -33,17 +34,16 @@ def requests():
     carl.send("PUT", "content/carl/x/Plans/a/b.txt?parents=true", b"plan", status=201)
     carl.send("PUT", "content/carl/x/Look/c.txt?parents=true", b"look", status=201)
     carl.send("PUT", "content/carl/x/report.pdf", b"report", status=201)
-    # The own folder keeps its name.
     send("MKCOL", f"{TREE}dora/plans", status=201)
     plans = share(carl, "carl/x/Plans", "editor")
     share(carl, "carl/x/Look", "viewer")
     share(carl, "carl/x/report.pdf", "editor")
     wait("shares appear",
-         lambda: {"Plans%20%28carl%29/", "Look/", "report.pdf"} <= set(root()))
+         lambda: {"Plans%20%28carl%29/", f"{LOOK}/", REPORT} <= set(root()))
     assert root() == root(at=1)
     found = root()
     assert found["plans/"] == "RGDNVCK" and found["Plans%20%28carl%29/"] == "SGDNVCK", found
-    assert found["Look/"] == "SGDNV" and found["report.pdf"] == "SGDNVW", found
+    assert found[f"{LOOK}/"] == "SGDNV" and found[REPORT] == "SGDNVW", found
     place = f"{TREE}dora/Plans%20%28carl%29/"
     assert properties(place, LETTERS, "1")[place + "a/"]["permissions"] == "SGDNVCK"
 
@@ -58,14 +58,14 @@ def requests():
 
     # Everything works across the border.
     send("PUT", place + "new.txt", b"new", 201)
-    send("PUT", top + "report.pdf", b"by dora", 204)
+    send("PUT", top + REPORT, b"by dora", 204)
     assert carl.send("GET", "content/carl/x/report.pdf") == b"by dora"
-    send("PUT", top + "Look/new.txt", b"new", 403)
+    send("PUT", f"{top}{LOOK}/new.txt", b"new", 403)
     send("MKCOL", place + "deep", status=201)
     send("MOVE", place + "new.txt", status=201, Destination=own + "moved.txt")
     send("MOVE", own + "moved.txt", status=201, Destination=url + place + "deep/back.txt")
     assert carl.send("GET", "content/carl/x/Plans/deep/back.txt") == b"new"
-    send("COPY", top + "Look", status=201, Destination=own + "copy")
+    send("COPY", top + LOOK, status=201, Destination=own + "copy")
     assert send("GET", own + "copy/c.txt", status=200)[1] == b"look"
     send("DELETE", place + "deep", status=204)
 
@@ -83,27 +83,35 @@ def requests():
     # A person renames a share for themselves alone.
     send("MOVE", place, status=403, Destination=own + "inside")
     send("MOVE", place, status=405, Destination=top + "PLANS")
-    send("MOVE", place, status=201, Destination=top + "Work")
+    send("MOVE", place, status=201, Destination=top + "WORK")
+    send("MOVE", top + "WORK", status=201, Destination=top + "Work")
     assert "Work/" in root() and "Plans%20%28carl%29/" not in root()
     assert carl.send("GET", f"files/{plans}")["name"] == "Plans"
     send("GET", top + "Work/a/b.txt", status=200)
 
+    # With the same name in other letters a program means a folder of the person's own.
+    for method, path, status in (("MKCOL", "work", 409), ("PUT", "work/private", 409), ("GET", "work/a/b.txt", 404),
+                                 ("DELETE", "work/a", 409)):
+        send(method, top + path, status=status)
+    send("MOVE", own + "copy", status=409, Destination=top + "work/copy")
+    send("GET", top + "work/a/b.txt", status=200, User_Agent="WebDAVFS/3.0.0")
+
     # An own folder that gets the name of a share by another door hides neither.
     dora.send("POST", "folders", {"path": "dora/Work"}, status=201)
     found = root()
-    assert found["Work/"] == "RGDNVCK" and found["Work%20%28carl%29/"] == "SGDNVCK", found
-    assert send("GET", top + "Work%20%28carl%29/a/b.txt", status=200)[1] == b"plan b"
+    assert found["Work/"] == "RGDNVCK" and found["Plans%20%28carl%29/"] == "SGDNVCK", found
+    assert send("GET", top + "Plans%20%28carl%29/a/b.txt", status=200)[1] == b"plan b"
 
     # Deleting a share hides it, and the owner keeps everything.
-    send("DELETE", top + "Work%20%28carl%29", status=204)
-    assert "Work%20%28carl%29/" not in root()
+    send("DELETE", top + "Plans%20%28carl%29", status=204)
+    assert "Plans%20%28carl%29/" not in root()
     assert carl.send("GET", "content/carl/x/Plans/a/b.txt") == b"plan b"
     dora.send("PATCH", f"shares/with-me/{plans}", {"hidden": False}, status=204)
-    wait("it is back", lambda: "Work%20%28carl%29/" in root())
+    wait("it is back", lambda: "Plans%20%28carl%29/" in root())
     carl.send("DELETE", f"files/{plans}/grants/dora", status=204)
-    wait("the share goes with the right", lambda: "Work%20%28carl%29/" not in root())
+    wait("the share goes with the right", lambda: "Plans%20%28carl%29/" not in root())
     # Its name is free.
-    send("MKCOL", top + "Work%20%28carl%29", status=201)
+    send("MKCOL", top + "Plans%20%28carl%29", status=201)
 
 
 def team():
@@ -111,9 +119,9 @@ def team():
     boss = sign_in("davboss", operate("add", "davboss", "--administrator"))
     boss.send("POST", "teams", {"name": "davteam"}, status=201)
     boss.send("PUT", "teams/davteam/members/dora", {"role": "editor"}, status=204)
-    wait("the drive appears", lambda: root().get("davteam/") == "MGNVCK")
-    send("PUT", f"{TREE}dora/davteam/a", b"a", 201)
-    send("DELETE", f"{TREE}dora/davteam", status=403)
+    wait("the drive appears", lambda: root().get(f"{TEAM}/") == "MGNVCK")
+    send("PUT", f"{TREE}dora/{TEAM}/a", b"a", 201)
+    send("DELETE", f"{TREE}dora/{TEAM}", status=403)
     assert sign_in("dora", passwords["dora"]).send("GET", "content/davteam/a") == b"a"
 
 
@@ -126,7 +134,7 @@ def collecting():
     place = f"/dav/{urllib.parse.quote(inbox)}/"
     listed = wait("the folder is listed", lambda: properties("/dav/", names, "1").get(place))
     assert listed == {"displayname": "inbox", "permissions": "SC"}, listed
-    assert "inbox/" not in root()
+    assert not any(name.startswith("inbox") for name in root())
     for text in (b"one", b"two"):
         send("PUT", place + "a.txt", text, 201)
     assert properties(place + "a.txt", ["d:getcontentlength"])[place + "a.txt"] == {"getcontentlength": "3"}
@@ -156,8 +164,25 @@ def clients():
     (theirs / "Common" / "deep" / "a.txt").write_text("by carl")
     sync(theirs, "carl")
     item = share(carl, "carl/Common", "editor")
-    wait("the share appears", lambda: "Common/" in root())
+    wait("the share appears", lambda: "Common%20%28carl%29/" in root())
+    # A folder of dora's own has the same name, and is not synced yet.
+    (mine / "Common").mkdir()
+    (mine / "Common" / "private").write_text("only for dora")
     sync(mine)
+    (mine / "Common").rename(mine / "Private")
+    sync(mine)
+    (mine / "Common (carl)").rename(mine / "Common")
+    sync(mine)
+    # Another one has it in other letters.
+    (mine / "Private").rename(mine / "Earlier")
+    (mine / "common").mkdir()
+    (mine / "common" / "private").write_text("only for dora")
+    assert "The folder has Common already" in sync(mine)
+    (mine / "common").rename(mine / "Private")
+    sync(mine)
+    carl.send("GET", "content/carl/Common/private", status=404)
+    for folder in "Earlier", "Private":
+        assert api("dora").send("GET", f"content/dora/{folder}/private") == b"only for dora"
     assert (mine / "Common/deep/a.txt").read_text() == "by carl"
     (mine / "Common" / "deep" / "a.txt").write_text("changed by dora")
     (mine / "Common" / "b.bin").write_bytes(os.urandom(12 << 20))

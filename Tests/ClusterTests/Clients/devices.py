@@ -28,7 +28,7 @@ import time
 import urllib.parse
 
 from files_client import cluster, edges, operate, program, sign_in, wait
-from sync_client import CONFLICT, Device, folded
+from sync_client import CONFLICT, Device, folded, rename_share
 
 parser = argparse.ArgumentParser(usage=__doc__)
 parser.add_argument("program")
@@ -381,13 +381,6 @@ def run_round(number):
     return len(there), forgotten
 
 
-def is_shared():
-    """Whether the third person's client sees what is shared."""
-    status, _, _ = Door("WebDAV", f"/remote.php/dav/files/{carl_name}/", 2, carl.token).send(
-        "PROPFIND", SHARED, Depth="0")
-    return status == 207
-
-
 def end_right():
     """What was shared goes from the device, and what only the device has stays."""
     editor = editors[-1]
@@ -422,7 +415,8 @@ devices = [Device(work, "one", dora_name, dora.token, f"http://{edges[0]}"),
 editors = [Editor(device) for device in devices[:2]] + [Editor(devices[2], SHARED)]
 doors = [Door("S3", f"/{dora_name}/", 3, dora.token), Door("v1", f"/v1/content/{dora_name}/", 4, dora.token),
          Door("WebDAV", f"/dav/{dora_name}/", 0, dora.token)]
-wait("the folder is in the other person's tree", is_shared)
+wait("the folder is in the other person's tree",
+     lambda: rename_share(devices[2].url, carl_name, carl.token, SHARED, dora_name))
 settle()
 try:
     for number in range(options.rounds):

@@ -174,7 +174,7 @@ def find():
     carl.send("PUT", "content/carl/x/Trip/day 1/beach.jpg?parents=true", b"jpg", status=201)
     trip = carl.send("GET", "files?path=carl/x/Trip")["id"]
     carl.send("POST", f"files/{trip}/grants", {"username": "dora", "role": "viewer"}, status=201)
-    beach = f"{HOME}/Trip/day%201/beach.jpg"
+    beach = f"{HOME}/Trip%20%28carl%29/day%201/beach.jpg"
     wait("the share appears", lambda: android.send("HEAD", beach)[0].status == 200)
     android.send("MKCOL", f"{HOME}/gallery", status=201)
     for year in range(2001, 2006):
@@ -199,7 +199,7 @@ def find():
         found = phone.ask("/ocs/v2.php/search/providers/files/search?term=beach&limit=5")
         assert found["name"] and not found["isPaginated"]
         (entry,) = [entry for entry in found["entries"] if entry["title"] == "beach.jpg"]
-        assert entry["attributes"] == {"fileId": number, "path": "/Trip/day 1/beach.jpg"}, entry
+        assert entry["attributes"] == {"fileId": number, "path": "/Trip (carl)/day 1/beach.jpg"}, entry
         assert all(isinstance(entry[name], str) for name in ("subline", "resourceUrl", "icon", "thumbnailUrl"))
 
 

@@ -6,6 +6,9 @@ import re
 import sqlite3
 import subprocess
 import unicodedata
+import urllib.error
+import urllib.parse
+import urllib.request
 
 CONFLICT = "(conflicted copy "
 # The client's journal, and downloads that a crash has left.
@@ -18,6 +21,19 @@ REQUEST = re.compile(r'accessmanager \]:\s+(\d) "(\w*)" "(http[^"]*)" has X-Requ
 def folded(path):
     """Equal for names of which a folder has only one."""
     return unicodedata.normalize("NFC", unicodedata.normalize("NFC", path).casefold())
+
+
+def rename_share(url, person, token, name, owner):
+    """Takes the owner's name out of that of a share, as a person can. Returns False while the share isn't there."""
+    top = f"{url}/remote.php/dav/files/{person}/"
+    request = urllib.request.Request(top + urllib.parse.quote(f"{name} ({owner})"), method="MOVE", headers={
+        "Authorization": f"Bearer {token}", "Destination": top + urllib.parse.quote(name)})
+    try:
+        urllib.request.urlopen(request, timeout=20).close()
+    except urllib.error.HTTPError as refusal:
+        assert refusal.code == 404, refusal
+        return False
+    return True
 
 
 class Device:
