@@ -69,6 +69,15 @@ import Testing
         #expect(Self.names([try Self.wanted("..", of: "anna")]) == ["Shared (anna)"])
     }
 
+    @Test(arguments: [
+        ("Work (carl)", true), ("a (carl 2).txt", true), ("Work", false), ("Work (carla)", false),
+    ])
+    func `a new name must say whose the item is`(name: String, isAllowed: Bool) throws {
+        let mount = MountedItem(
+            try Self.item("carl"), named: try #require(ItemName("Plans (carl)")), from: .share)
+        #expect(mount.mayBeNamed(try #require(ItemName(name))) == isAllowed)
+    }
+
     @Test func `a path leads into the mount that has its first name`() throws {
         let anna = try #require(PersonName("anna"))
         let mount = MountedItem(

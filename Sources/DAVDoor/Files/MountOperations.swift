@@ -31,6 +31,12 @@ enum MountOperations {
         guard target.mount == nil || target.mount == mount else {
             throw DAVProblem(.forbidden, "Something else that others share has this name")
         }
+        guard mount.mayBeNamed(name) else {
+            throw DAVProblem(
+                .forbidden,
+                "Keep (\(mount.owner)) in the name. Without it, a device could mix the share with a "
+                    + "folder of your own")
+        }
         try await solving { () throws(DriveFault) in
             try await request.mounts.rename(
                 mount.item, to: name, of: request.person, deadline: request.deadline)

@@ -22,6 +22,16 @@ package struct MountedItem: Equatable, Sendable {
         self.name = name
         self.origin = origin
     }
+
+    /// Whose it is, as its name says in brackets.
+    package var owner: String { self.origin == .teamDrive ? Self.team : self.item.drive.text }
+
+    fileprivate static let team = "team"
+
+    /// Whether the person may give it a name. The name must still say whose it is (see `MountPlan`).
+    package func mayBeNamed(_ name: ItemName) -> Bool {
+        ["(\(self.owner))", "(\(self.owner) "].contains { name.description.contains($0) }
+    }
 }
 
 /// Everything that a person finds in the root of their own drive, and doesn't own.
@@ -95,7 +105,8 @@ package final class Mounts: Sendable {
         var found = teamDrives.map { drive in
             Found(
                 wanted: MountPlan.Wanted(
-                    DriveItem(.root, in: drive), named: drive.text, from: "team", isFolder: true),
+                    DriveItem(.root, in: drive), named: drive.text, from: MountedItem.team,
+                    isFolder: true),
                 origin: .teamDrive)
         }
         var items = Set(found.map(\.wanted.item))
@@ -108,7 +119,7 @@ package final class Mounts: Sendable {
             found.append(
                 Found(
                     wanted: MountPlan.Wanted(
-                        notice.item, named: notice.name, from: notice.sharedBy.text,
+                        notice.item, named: notice.name, from: notice.item.drive.text,
                         isFolder: notice.isFolder),
                     origin: notice.recipient == subject.person ? .share : .teamShare,
                     isHidden: share.isHidden))

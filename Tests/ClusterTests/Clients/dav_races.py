@@ -7,9 +7,10 @@ import os
 import pathlib
 import shutil
 import tempfile
+import urllib.parse
 
 from files_client import edges, operate, sign_in, wait
-from sync_client import Device, OwnCloudDevice, rename_share
+from sync_client import Device, OwnCloudDevice
 from weak_line import WeakLine
 
 
@@ -17,18 +18,19 @@ class Race:
     """Somebody has the folder `plans`. A device has a copy: their own, or that of a guest."""
 
     def __init__(self, name, client, is_shared):
-        self.name = name
         self.owner = sign_in(name, operate("add", name))
+        self.name, self.mount = (f"{name}/top", f"top ({name})/") if is_shared else (name, "")
         for path in "letter", "other", "stays":
-            self.owner.send("PUT", f"content/{name}/plans/a/b/{path}?parents=true", b"old", status=201)
+            self.put(f"plans/a/b/{path}")
         person, token = name, self.owner.token
         if is_shared:
             person = f"{name}-guest"
             token = sign_in(person, operate("add", person)).token
-            self.owner.send("POST", f"{self.file('plans')}/grants", {"username": person, "role": "editor"}, status=201)
-            wait("the guest has the folder", lambda: rename_share(f"http://{edges[0]}", person, token, "plans", name))
+            top = self.owner.send("GET", f"files?path={self.name}")["id"]
+            self.owner.send("POST", f"files/{top}/grants", {"username": person, "role": "editor"}, status=201)
         self.line = WeakLine(edges[0], limit_bytes=1 << 30)
         self.device = client(work, name, person, token, f"http://{self.line.address}")
+        self.device.folder /= self.mount
         wait("the device has the folder", lambda: self.device.sync() and self.device.paths())
 
     def file(self, path):
@@ -53,6 +55,7 @@ class Race:
 
     def before(self, method, path, action):
         """Holds back a request of the client until an action is done."""
+        path = urllib.parse.quote(self.mount + path, safe="/()")
         self.line.before(f"{method} /remote.php/dav/files/{self.device.person}/{path} ".encode(), action)
 
     def delete(self, path, meanwhile=lambda: None):
@@ -210,6 +213,7 @@ for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), 
     for story in (edit_wins, deletion_follows, both_delete, new_files_stay, moved_folder_stays, folder_returns,
                   own_changes_go, listing_follows, crash_after_move, refused_move, renamed_file_is_known):
         story(race)
+        assert not race.line.traps, f"{story.__name__} has waited in vain for {list(race.line.traps)}"
     # The client for ownCloud deletes unsent files in a folder that is gone.
     if client is Device:
         refused_folder(race)

@@ -82,25 +82,30 @@ def requests():
 
     # A person renames a share for themselves alone.
     send("MOVE", place, status=403, Destination=own + "inside")
-    send("MOVE", place, status=405, Destination=top + "PLANS")
-    send("MOVE", place, status=201, Destination=top + "WORK")
-    send("MOVE", top + "WORK", status=201, Destination=top + "Work")
-    assert "Work/" in root() and "Plans%20%28carl%29/" not in root()
+    send("MOVE", place, status=403, Destination=top + "Work")
+    name = urllib.parse.quote("Work (carl)")
+    renamed, twin = top + name, top + name.replace("Work", "WORK")
+    send("MKCOL", twin, status=201)
+    send("MOVE", place, status=405, Destination=renamed)
+    send("DELETE", twin, status=204)
+    send("MOVE", place, status=201, Destination=twin)
+    send("MOVE", twin, status=201, Destination=renamed)
+    assert f"{name}/" in root() and "Plans%20%28carl%29/" not in root()
     assert carl.send("GET", f"files/{plans}")["name"] == "Plans"
-    send("GET", top + "Work/a/b.txt", status=200)
+    send("GET", renamed + "/a/b.txt", status=200)
 
     # With the same name in other letters a program means a folder of the person's own.
-    for method, path, status in (("MKCOL", "work", 409), ("PUT", "work/private", 409), ("GET", "work/a/b.txt", 404),
-                                 ("DELETE", "work/a", 409)):
-        send(method, top + path, status=status)
-    send("MOVE", own + "copy", status=409, Destination=top + "work/copy")
-    send("GET", top + "work/a/b.txt", status=200, User_Agent="WebDAVFS/3.0.0")
+    for method, path, status in (("MKCOL", "", 409), ("PUT", "/private", 409), ("GET", "/a/b.txt", 404),
+                                 ("DELETE", "/a", 409)):
+        send(method, twin + path, status=status)
+    send("MOVE", own + "copy", status=409, Destination=twin + "/copy")
+    send("GET", twin + "/a/b.txt", status=200, User_Agent="WebDAVFS/3.0.0")
 
     # An own folder that gets the name of a share by another door hides neither.
-    dora.send("POST", "folders", {"path": "dora/Work"}, status=201)
+    dora.send("POST", "folders", {"path": "dora/Work (carl)"}, status=201)
     found = root()
-    assert found["Work/"] == "RGDNVCK" and found["Plans%20%28carl%29/"] == "SGDNVCK", found
-    assert send("GET", top + "Plans%20%28carl%29/a/b.txt", status=200)[1] == b"plan b"
+    assert found[f"{name}/"] == "RGDNVCK" and found["Plans%20%28carl%29/"] == "SGDNVCK", found
+    assert send("GET", place + "a/b.txt", status=200)[1] == b"plan b"
 
     # Deleting a share hides it, and the owner keeps everything.
     send("DELETE", top + "Plans%20%28carl%29", status=204)
@@ -164,60 +169,54 @@ def clients():
     (theirs / "Common" / "deep" / "a.txt").write_text("by carl")
     sync(theirs, "carl")
     item = share(carl, "carl/Common", "editor")
+    common, ours = mine / "Common (carl)", mine / "Ours (carl)"
     wait("the share appears", lambda: "Common%20%28carl%29/" in root())
-    # A folder of dora's own has the same name, and is not synced yet.
-    (mine / "Common").mkdir()
-    (mine / "Common" / "private").write_text("only for dora")
-    sync(mine)
-    (mine / "Common").rename(mine / "Private")
-    sync(mine)
-    (mine / "Common (carl)").rename(mine / "Common")
-    sync(mine)
-    # Another one has it in other letters.
-    (mine / "Private").rename(mine / "Earlier")
-    (mine / "common").mkdir()
-    (mine / "common" / "private").write_text("only for dora")
-    assert "The folder has Common already" in sync(mine)
-    (mine / "common").rename(mine / "Private")
+    # Folders of dora's own have the same name as carl's, or that of the share in other letters.
+    for folder in "Common", "COMMON (carl)":
+        (mine / folder).mkdir()
+        (mine / folder / "private").write_text("only for dora")
+    assert "The folder has Common (carl) already" in sync(mine)
+    (mine / "COMMON (carl)").rename(mine / "Private")
     sync(mine)
     carl.send("GET", "content/carl/Common/private", status=404)
-    for folder in "Earlier", "Private":
+    for folder in "Common", "Private":
         assert api("dora").send("GET", f"content/dora/{folder}/private") == b"only for dora"
-    assert (mine / "Common/deep/a.txt").read_text() == "by carl"
-    (mine / "Common" / "deep" / "a.txt").write_text("changed by dora")
-    (mine / "Common" / "b.bin").write_bytes(os.urandom(12 << 20))
+
+    assert (common / "deep/a.txt").read_text() == "by carl"
+    (common / "deep" / "a.txt").write_text("changed by dora")
+    (common / "b.bin").write_bytes(os.urandom(12 << 20))
     (mine / "own.txt").write_text("moves into the share")
     sync(mine)
-    (mine / "own.txt").rename(mine / "Common" / "moved.txt")
+    (mine / "own.txt").rename(common / "moved.txt")
     sync(mine)
     sync(theirs, "carl")
-    assert snapshot(mine / "Common") == snapshot(theirs / "Common")
+    assert snapshot(common) == snapshot(theirs / "Common")
     assert (theirs / "Common/moved.txt").exists()
 
     # Whatever dora does with the folder as a whole, carl keeps everything in it.
     before = snapshot(theirs / "Common")
-    (mine / "Common").rename(mine / "Ours")
-    sync(mine)
-    assert "Ours/" in root() and "Common/" not in root()
+    common.rename(ours)
     (mine / "own").mkdir()
     sync(mine)
-    (mine / "Ours").rename(mine / "own" / "Ours")
-    sync(mine, fails=True)
-    sync(mine)
-    assert snapshot(mine / "Ours") == before and not (mine / "own" / "Ours").exists()
-    (mine / "Ours").rename(mine / "Common")
+    assert "Ours%20%28carl%29/" in root() and "Common%20%28carl%29/" not in root()
+    for refused, reason in (mine / "own" / ours.name, "stays in the top folder"), (mine / "Ours", "Keep (carl)"):
+        ours.rename(refused)
+        assert reason in sync(mine, fails=True)
+        sync(mine)
+        assert snapshot(ours) == before and not refused.exists()
+    ours.rename(common)
     sync(mine)
     sync(theirs, "carl")
-    assert snapshot(mine / "Common") == snapshot(theirs / "Common") == before
+    assert snapshot(common) == snapshot(theirs / "Common") == before
 
     # What dora has not sent when the right ends stays with her.
-    (mine / "Common" / "deep" / "a.txt").write_text("not sent")
+    (common / "deep" / "a.txt").write_text("not sent")
     carl.send("DELETE", f"files/{item}/grants/dora", status=204)
-    wait("the share goes", lambda: "Common/" not in root())
+    wait("the share goes", lambda: "Common%20%28carl%29/" not in root())
     sync(mine)
     sync(mine)
-    assert (mine / "Common/deep/a.txt").read_text() == "not sent"
-    assert not (mine / "Common/b.bin").exists()
+    assert (common / "deep/a.txt").read_text() == "not sent"
+    assert not (common / "b.bin").exists()
     sync(theirs, "carl")
     assert (theirs / "Common/deep/a.txt").read_text() == "changed by dora"
 

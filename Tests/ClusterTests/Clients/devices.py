@@ -28,7 +28,7 @@ import time
 import urllib.parse
 
 from files_client import cluster, edges, operate, program, sign_in, wait
-from sync_client import CONFLICT, Device, folded, rename_share
+from sync_client import CONFLICT, Device, folded
 
 parser = argparse.ArgumentParser(usage=__doc__)
 parser.add_argument("program")
@@ -49,7 +49,9 @@ FOLDERS = ["Work", "Ärger", "A %20 b", "deep", "e\u0301te"]
 EDITS = {"create": 6, "change": 6, "rename": 3, "move": 3, "delete": 3, "change_letters": 2, "create_twin": 1,
          "create_folder": 2, "move_folder": 2, "delete_folder": 1, "clear": 1}
 EDITS = {verb: weight for verb, weight in EDITS.items() if verb not in options.without.split(",")}
-SHARED = "Shared"
+run = os.urandom(3).hex()
+dora_name, carl_name = f"dora-{run}", f"carl-{run}"
+SHARED = f"Shared ({dora_name})"  # A name that both people can give it.
 ANCHOR = "anchor"  # Nobody edits it. Clients ask before they delete everything.
 
 
@@ -381,6 +383,13 @@ def run_round(number):
     return len(there), forgotten
 
 
+def rename_share():
+    """The third person calls the share as its owner does. Returns False while it isn't there."""
+    door = Door("WebDAV", f"/remote.php/dav/files/{carl_name}/", 2, carl.token)
+    status, _, _ = door.send("MOVE", f"{SHARED} ({dora_name})", Destination=door.prefix + urllib.parse.quote(SHARED))
+    return status == 201
+
+
 def end_right():
     """What was shared goes from the device, and what only the device has stays."""
     editor = editors[-1]
@@ -395,16 +404,14 @@ def end_right():
     assert not known & left, f"{len(known & left)} shared files are still there"
 
 
-run = os.urandom(3).hex()
-dora_name, carl_name = f"dora-{run}", f"carl-{run}"
 dora_password = operate("add", dora_name)
 dora, carl = sign_in(dora_name, dora_password), sign_in(carl_name, operate("add", carl_name))
 work = pathlib.Path(tempfile.mkdtemp(prefix="devices-"))
 texts = Texts()
 dora.send("PUT", f"content/{dora_name}/{ANCHOR}", b"", status=201)
-dora.send("PUT", f"content/{dora_name}/{SHARED}/{ANCHOR}?parents=true", b"", status=201)
+dora.send("PUT", f"content/{dora_name}/{urllib.parse.quote(SHARED)}/{ANCHOR}?parents=true", b"", status=201)
 carl.send("PUT", f"content/{carl_name}/{ANCHOR}", b"", status=201)
-shared = dora.send("GET", f"files?path={dora_name}/{SHARED}")["id"]
+shared = dora.send("GET", f"files?path={dora_name}/{urllib.parse.quote(SHARED)}")["id"]
 dora.send("POST", f"files/{shared}/grants", {"username": carl_name, "role": "editor"}, status=201)
 
 # Some of the devices send most texts in chunks, as they would do with large files.
@@ -415,8 +422,7 @@ devices = [Device(work, "one", dora_name, dora.token, f"http://{edges[0]}"),
 editors = [Editor(device) for device in devices[:2]] + [Editor(devices[2], SHARED)]
 doors = [Door("S3", f"/{dora_name}/", 3, dora.token), Door("v1", f"/v1/content/{dora_name}/", 4, dora.token),
          Door("WebDAV", f"/dav/{dora_name}/", 0, dora.token)]
-wait("the folder is in the other person's tree",
-     lambda: rename_share(devices[2].url, carl_name, carl.token, SHARED, dora_name))
+wait("the folder is in the other person's tree", rename_share)
 settle()
 try:
     for number in range(options.rounds):

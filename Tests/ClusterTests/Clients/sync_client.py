@@ -6,9 +6,6 @@ import re
 import sqlite3
 import subprocess
 import unicodedata
-import urllib.error
-import urllib.parse
-import urllib.request
 
 CONFLICT = "(conflicted copy "
 # The client's journal, and downloads that a crash has left.
@@ -23,25 +20,13 @@ def folded(path):
     return unicodedata.normalize("NFC", unicodedata.normalize("NFC", path).casefold())
 
 
-def rename_share(url, person, token, name, owner):
-    """Takes the owner's name out of that of a share, as a person can. Returns False while the share isn't there."""
-    top = f"{url}/remote.php/dav/files/{person}/"
-    request = urllib.request.Request(top + urllib.parse.quote(f"{name} ({owner})"), method="MOVE", headers={
-        "Authorization": f"Bearer {token}", "Destination": top + urllib.parse.quote(name)})
-    try:
-        urllib.request.urlopen(request, timeout=20).close()
-    except urllib.error.HTTPError as refusal:
-        assert refusal.code == 404, refusal
-        return False
-    return True
-
-
 class Device:
     PROGRAM = ["nextcloudcmd", "--path", "/"]
 
     def __init__(self, work, name, person, secret, url, **settings):
         self.name, self.person, self.secret, self.url, self.settings = name, person, secret, url, settings
-        self.folder = work / name
+        # The client syncs the top. A test may look only at a folder below it.
+        self.folder = self.top = work / name
         self.folder.mkdir()
         self.log = work / f"{name}.log"
         self.home = work / f"{name}.home"
@@ -54,7 +39,7 @@ class Device:
         with open(self.log, "ab") as log:
             self.start_of_run = log.tell()
             return subprocess.Popen(
-                [*self.PROGRAM, "--non-interactive", "-u", self.person, "-p", self.secret, str(self.folder), self.url],
+                [*self.PROGRAM, "--non-interactive", "-u", self.person, "-p", self.secret, str(self.top), self.url],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=variables)
 
     def log_edit(self, edit):
@@ -64,7 +49,7 @@ class Device:
 
     def forget_failures(self):
         """Lets the client try again at once what has failed. It would wait for half a minute and longer."""
-        for journal in self.folder.glob(".sync_*.db"):
+        for journal in self.top.glob(".sync_*.db"):
             with contextlib.closing(sqlite3.connect(journal)) as rows:
                 rows.execute("DELETE FROM blacklist")
                 rows.commit()
