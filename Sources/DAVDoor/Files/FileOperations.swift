@@ -188,9 +188,9 @@ enum FileOperations {
         }
     }
 
-    private static func findAndDelete(_ request: DAVRequest, _ path: DAVPath)
-        async throws(DAVProblem)
-    {
+    private static func findAndDelete(
+        _ request: DAVRequest, _ path: DAVPath
+    ) async throws(DAVProblem) {
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place,
             ClientHabits(request.head).mayDelete(place, by: target.path)

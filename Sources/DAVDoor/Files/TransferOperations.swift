@@ -22,9 +22,9 @@ enum TransferOperations {
         try await request.locate(self.destinationPath(request))
     }
 
-    private static func destinationPath(_ request: DAVRequest) throws(DAVProblem) -> ArraySlice<
-        UInt8
-    > {
+    private static func destinationPath(
+        _ request: DAVRequest
+    ) throws(DAVProblem) -> ArraySlice<UInt8> {
         guard let text = request.head.fields.stated("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
         else { throw .malformed("Destination must be a URL") }
