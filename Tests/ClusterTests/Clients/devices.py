@@ -273,13 +273,19 @@ def tree():
                 for entry in archive if "/" in entry.name.strip("/")}
 
 
+def deletions(device):
+    """What the client has deleted at the server in its last run, without folders of chunks. Such a run changes nothing on the
+    device, but the next one fetches what the server has kept."""
+    return {path for method, path in device.requests() if method == "DELETE" and not path[1:].isdigit()}
+
+
 def settle():
     """Lets every client run until nothing changes any more."""
     before = None
     for _ in range(10):
         for device in devices:
             device.sync()
-        now = [device.contents() for device in devices]
+        now = [(device.contents(), deletions(device)) for device in devices]
         if now == before:
             return
         before = now
