@@ -149,11 +149,17 @@ final class PeerLane: Sendable {
     private func stayConnected() async {
         var failures = 0
         var isKnownGone = false
+        // An outage may last for days. The log reports its start, each new cause, and its end.
+        var reported: LinkFault?
         while !self.dialing.withLock({ $0.isClosed }) {
             var decoder = FrameDecoder()
             do throws(LinkFault) {
                 let channel = try await self.dial(&decoder)
                 isKnownGone = false
+                if reported.take() != nil {
+                    self.context.log.info(
+                        "peer is reachable", ["peer": self.node, "lane": self.lane])
+                }
                 let start = self.context.loop.now
                 await self.serve(channel, decoder)
                 // One loss is followed at once, because the outcome of that dial tells whether the
@@ -163,6 +169,12 @@ final class PeerLane: Sendable {
                 if failures <= 1 { continue }
             } catch {
                 failures += 1
+                if error != reported {
+                    reported = error
+                    self.context.log.info(
+                        "cannot reach peer",
+                        ["peer": self.node, "lane": self.lane, "fault": "\(error)"])
+                }
                 self.dialFailed(error, isKnownGone: &isKnownGone)
             }
             await self.pause(
@@ -172,8 +184,6 @@ final class PeerLane: Sendable {
     }
 
     private func dialFailed(_ fault: LinkFault, isKnownGone: inout Bool) {
-        self.context.log.info(
-            "cannot reach peer", ["peer": self.node, "lane": self.lane, "fault": "\(fault)"])
         self.change { $0.dialFailed(into: &$1) }
         if case .stream(.refused) = fault, !isKnownGone, self.lane == .control {
             isKnownGone = true

@@ -4,6 +4,7 @@ import PeerTransport
 import Primitives
 import SimulatedRuntime
 import Synchronization
+import Telemetry
 import Testing
 import Wire
 
@@ -58,6 +59,24 @@ import Wire
             #expect(result == .success(PeerResponse(head: [1])))
         }
         #expect(journal.lines == ["up(2)", "lost(2)", "gone(2)", "up(2)"])
+    }
+
+    @Test func `the log reports the start and the end of an outage, not each dial`() throws {
+        let world = try PeerWorld()
+        let written = Journal()
+        let log = Logger(
+            component: "peer", clock: { Timestamp(milliseconds: 0) }, sink: { written.add($0) })
+        let asker = world.start(1, log: log)
+        world.machine(NodeID(2)).crash()
+        world.run { loop in
+            _ = await asker.result(2, Self.small, within: .seconds(1), on: loop)
+            try await loop.sleep(for: .seconds(60))
+        }
+        world.machine(NodeID(2)).restart()
+        world.start(2)
+        world.run { loop in try await loop.sleep(for: .seconds(3)) }
+        let messages = written.lines.map { $0.split(separator: "\"")[1] }
+        #expect(messages == ["cannot reach peer", "peer is reachable"])
     }
 
     @Test func `a peer that calls us is dialed without waiting for the pause to end`() throws {
