@@ -30,12 +30,13 @@ package struct PersonName: Hashable, Comparable, Sendable, CustomStringConvertib
         return owner
     }
 
-    /// Names that paths of doors begin with, or that clients take for something else.
+    /// Names that paths of doors begin with, or that clients take for something else. A folder that
+    /// a person called `team` shares would look like the drive of a team.
     package static let reserved: Set<String> = [
         "api", "apps", "assets", "dav", "drives", "files", "guest",
         "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "people", "public",
-        "remote-php", "root", "shared", "static", "status-php", "system", "teams", "trash", "users",
-        "webdav", "well-known", "www",
+        "remote-php", "root", "shared", "static", "status-php", "system", "team", "teams", "trash",
+        "users", "webdav", "well-known", "www",
     ]
 
     package static func < (a: Self, b: Self) -> Bool { a.text < b.text }

@@ -40,6 +40,8 @@ ada, bob, eve, dan = (sign_in(name, password) for name, password in passwords.it
 boss.send("POST", "teams", {"name": "crew"}, status=201)
 boss.send("POST", "teams", {"name": "ada"}, status=409)
 boss.send("POST", "people", {"username": "crew"}, status=409)
+# On devices, this person's share `design` would be called `design (team)`.
+boss.send("POST", "people", {"username": "team"}, status=409)
 assert boss.send("POST", "teams", {"name": "No!"}, status=400)["field"] == "name"
 members = "teams/crew/members"
 boss.send("PUT", f"{members}/ada", {"role": "manager"}, status=204)
