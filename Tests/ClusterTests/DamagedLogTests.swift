@@ -64,11 +64,18 @@ private struct LogDamage: Sendable {
     /// Waits until a node takes part and lacks no entry.
     func untilWhole(_ node: NodeID) async throws {
         try await self.cluster.awaitReady([node])
+        try await self.until(node, "recover") { $0.recovering == nil }
+    }
+
+    /// Waits until a condition holds for every replica of a node.
+    private func until(
+        _ node: NodeID, _ goal: String, _ holds: (NodeStatus.Group) -> Bool
+    ) async throws {
         let end = self.loop.now + Self.patience
         while true {
-            let groups = await self.cluster.statuses(of: [node]).first??.groups
-            if let groups, !groups.isEmpty, groups.allSatisfy({ $0.recovering == nil }) { return }
-            guard self.loop.now < end else { throw TestFault("node \(node) does not recover") }
+            let groups = await self.groups(of: [node])
+            if !groups.isEmpty, groups.allSatisfy(holds) { return }
+            guard self.loop.now < end else { throw TestFault("node \(node) does not \(goal)") }
             try await self.loop.sleep(for: .milliseconds(50))
         }
     }
@@ -118,40 +125,56 @@ private struct LogDamage: Sendable {
         throw TestFault("no entry rests in the log file")
     }
 
-    /// Kills a node, cuts its log file before the last batch of entries, and starts it; how it ends.
+    /// Kills a node, cuts its log file before the last batch of entries, and starts it. Returns how
+    /// it ends.
+    ///
+    /// Only a *witness* can notice the cut: another node that has received the node's
+    /// acknowledgement of these entries as the leader of their group, and still leads in that term.
     func cutLogFile(of node: NodeID) async throws -> ChildProcess.ExitStatus {
         for _ in 0..<Self.mostTries {
             let count = await self.objects.count
-            let leaders = await self.leaders(besides: node)
+            let witnesses = await self.leadersOfObjects(besides: node)
             try await self.objects.write(Self.batch)
+            // A majority without this node is enough for the writes, so it may be behind.
+            try await self.untilCaughtUp(node)
             try await self.cluster.kill([node])
-            let isCut = try self.cut(
-                try self.files(of: node, ending: ".log").last, holding: count)
+            let path = try self.files(of: node, ending: ".log").last
+            // A node that leads every group has no witness. Its restart gives the groups to others.
+            let isCut = try !witnesses.isEmpty && self.cut(path, holding: count)
             try await self.cluster.start(node)
             guard isCut else {
                 try await self.cluster.awaitReady([node])
                 continue
             }
-            if let status = try await self.end(of: node, underTermsOf: leaders) { return status }
+            if let status = try await self.end(of: node, noticedBy: witnesses) { return status }
         }
         throw TestFault("no log file could be cut under leaders that stay")
     }
 
-    /// How a node ended; nil when others lead all groups by now: who leads since then does not know
-    /// what the node had held.
+    /// Waits until a node has applied what is committed now. It has acknowledged these entries then.
+    private func untilCaughtUp(_ node: NodeID) async throws {
+        let commits = Dictionary(
+            await self.groups(of: self.cluster.nodes).map { ($0.group, $0.commit) },
+            uniquingKeysWith: max)
+        try await self.until(node, "catch up") { $0.applied >= commits[$0.group, default: 0] }
+    }
+
+    /// How a node ended. Nil if all groups of the witnesses have gone on to later terms, because a
+    /// new leader does not know what the node had.
     private func end(
-        of node: NodeID, underTermsOf leaders: [UInt32: UInt64]
+        of node: NodeID, noticedBy witnesses: [NodeStatus.Group]
     ) async throws -> ChildProcess.ExitStatus? {
         let end = self.loop.now + Self.patience
         while self.loop.now < end {
-            let status = await self.endSoon(of: node)
-            if let status { return status }
-            let now = await self.leaders(besides: node)
-            if now.count == leaders.count, leaders.allSatisfy({ now[$0.key] != $0.value }) {
-                return nil
+            if let status = await self.endSoon(of: node) { return status }
+            let groups = await self.groups(of: self.cluster.nodes)
+            let areReplaced = witnesses.allSatisfy { witness in
+                groups.contains { $0.group == witness.group && $0.term > witness.term }
             }
+            if areReplaced { return nil }
         }
-        throw TestFault("a log that went back is not noticed")
+        let groups = await self.groups(of: self.cluster.nodes)
+        throw TestFault("a log that went back is not noticed by \(witnesses); now: \(groups)")
     }
 
     private func endSoon(of node: NodeID) async -> ChildProcess.ExitStatus? {
@@ -160,16 +183,15 @@ private struct LogDamage: Sendable {
         }
     }
 
-    /// The terms of the leaders that other nodes have.
-    private func leaders(besides node: NodeID) async -> [UInt32: UInt64] {
-        let others = self.cluster.nodes.filter { $0 != node }
-        var terms: [UInt32: UInt64] = [:]
-        for status in await self.cluster.statuses(of: others) {
-            for group in status?.groups ?? [] where group.role == "leader" {
-                terms[group.group] = group.term
-            }
-        }
-        return terms
+    /// The groups that other nodes lead, without the system group, which has no objects.
+    private func leadersOfObjects(besides node: NodeID) async -> [NodeStatus.Group] {
+        await self.groups(of: self.cluster.nodes.filter { $0 != node })
+            .filter { $0.role == "leader" && GroupID($0.group) != .system }
+    }
+
+    /// The replicas of those nodes that answer.
+    private func groups(of nodes: [NodeID]) async -> [NodeStatus.Group] {
+        await self.cluster.statuses(of: nodes).flatMap { $0?.groups ?? [] }
     }
 
     /// The files of a node's Raft log that end so, by age.
