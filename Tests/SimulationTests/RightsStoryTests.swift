@@ -5,7 +5,6 @@ import Cryptography
 import Documents
 import DriveAccess
 import HTTPSyntax
-import HTTPTransport
 import IORuntime
 import Node
 import ObjectAccess
@@ -163,7 +162,7 @@ private final class RightsStage: Sendable {
     private func ask(
         _ method: HTTPSyntax.Method, _ path: String, _ document: JSONValue? = nil,
         by person: String = "ada", at machine: SimulatedNode
-    ) async -> FilesAnswer? {
+    ) async -> DoorAnswer? {
         let answer = await self.stage.ask(
             method, "/v1/\(path)", document?.bytes ?? [], token: self.tokens[person] ?? "",
             at: machine)
@@ -407,54 +406,5 @@ private final class RightsStage: Sendable {
         #expect(
             possible.contains(role),
             "\(guest) at \(machine.name): \(item) \(role as Any) at \(began), not \(possible)")
-    }
-}
-
-/// What the files API says to one request.
-private struct FilesAnswer: Sendable {
-    let status: Status
-    let document: JSONValue?
-}
-
-extension Stage {
-    /// Creates a person who is an administrator if the name is `ada`, and a session of theirs. Returns its token.
-    fileprivate func signIn(_ person: PersonName) async throws -> String {
-        let password = PasswordRecord(
-            salt: [1], costBits: PasswordRecord.newCostBits, sha256: SHA256.hash([1]))
-        let group = try await self.add(
-            person, isAdministrator: person.text == "ada", password: password)
-        let secret = PersonalSecret(.session, in: person.slot, random: Array(person.text.utf8))
-        let session = CreatePersonSession(
-            person: person, token: SessionToken(of: secret.text), label: "test",
-            lifetimeSeconds: 86_400, password: password.sha256)
-        let signedIn = try await self.decide(AnyCommand(session), in: group)
-        #expect(signedIn == CommandResult(CreatePersonSession.Outcome.signedIn))
-        return secret.text
-    }
-
-    /// Sends one request of a session to an edge, from the laptop. Nil if no answer came.
-    fileprivate func ask(
-        _ method: HTTPSyntax.Method, _ target: String, _ body: [UInt8], token: String,
-        at machine: SimulatedNode
-    ) async -> FilesAnswer? {
-        let environment = self.cluster.laptop.environment
-        let answer: FilesAnswer?? = await self.cluster.ask(self.cluster.laptop) {
-            let loop = environment.simulatedLoops[0]
-            let client = HTTPClient(environment, loop: loop)
-            defer { client.closeUnused() }
-            do {
-                var fields = FieldBlock()
-                try fields.add("Authorization", "Bearer \(token)")
-                let request = try OutgoingRequest(
-                    method, target: target, host: machine.host, fields: fields)
-                let response = try await client.send(
-                    request, to: HTTPEndpoint(SimulatedClient.edge(of: machine)),
-                    body: body.isEmpty ? .none : .bytes(body), deadline: loop.now + .seconds(35))
-                return FilesAnswer(
-                    status: response.head.status,
-                    document: JSONValue(try await response.collect(limit: 1 << 20)))
-            } catch { return nil }
-        }
-        return answer ?? nil
     }
 }
