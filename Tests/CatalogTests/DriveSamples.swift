@@ -26,6 +26,7 @@ enum DriveSamples {
         placedBy: LayoutVersion(1), sealedFor: VersionID(rawValue: 3))
     private static let content = FileContent.object(small)
 
+    static let noMounts = MountTable(revision: VersionID(rawValue: 0), mounts: [])
     static let mount = Mount(
         DriveItem(ItemNumber(rawValue: 5), in: person("bob").drive),
         named: unwrap(ItemName("Plans")))
@@ -126,7 +127,12 @@ enum DriveSamples {
             AnyCommand(HandOverDrive(person("plans").drive, from: team, to: nil)),
             AnyCommand(RemoveTeam(team)),
             AnyCommand(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0))),
-            AnyCommand(SetMounts([self.mount], of: ada, known: revision)),
+            AnyCommand(
+                SetMounts(
+                    [self.mount], of: ada, replacing: MountTable(revision: revision, mounts: []))),
+            AnyCommand(
+                SetMounts(
+                    [], of: ada, replacing: MountTable(revision: revision, mounts: [self.mount]))),
             AnyCommand(SetProperties([1, 2], of: deep, in: drive, by: subject)),
             AnyCommand(
                 DescribeFile(
@@ -280,7 +286,7 @@ enum DriveSamples {
         try world.send(SetSecondFactor(self.secondFactor, of: ada))
         try world.send(RecordAudit([self.auditEntry(by: ada)], in: world.drive))
         try world.send(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0)))
-        try world.send(SetMounts([self.mount], of: ada, known: VersionID(rawValue: 0)))
+        try world.send(SetMounts([self.mount], of: ada, replacing: self.noMounts))
         try world.change(SetProperties([1, 2], of: path("Ä"), in: world.drive, by: ada))
         let opened = try world.send(
             OpenFileUpload(

@@ -4,7 +4,7 @@ import Primitives
 import Testing
 
 @Suite struct MountTests {
-    private let none = VersionID(rawValue: 0)
+    private let none = DriveSamples.noMounts
 
     private func table(_ world: DriveWorld) throws -> MountTable {
         unwrap(try world.ask(MountsQuery(of: ada)).found)
@@ -12,24 +12,39 @@ import Testing
 
     @Test func `of two edges that change the mounts of a person one is refused`() throws {
         let world = try DriveWorld()
-        #expect(try self.table(world) == MountTable(revision: self.none, mounts: []))
-        let set = SetMounts([DriveSamples.mount], of: ada, known: self.none)
+        #expect(try self.table(world) == self.none)
+        let set = SetMounts([DriveSamples.mount], of: ada, replacing: self.none)
         #expect(try world.send(set) == .mountsSet)
         #expect(try world.send(set) == .mountsChanged)
         let table = try self.table(world)
         #expect(table.mounts == [DriveSamples.mount] && table.hidden.isEmpty)
-        #expect(try world.send(SetMounts([], of: ada, known: table.revision)) == .mountsSet)
+        #expect(try world.send(SetMounts([], of: ada, replacing: table)) == .mountsSet)
         #expect(try self.table(world).mounts.isEmpty)
+    }
+
+    @Test func `the latest names that mounts have lost are remembered`() throws {
+        let world = try DriveWorld()
+        func mount(_ names: [String]) throws -> FormerNames {
+            let mounts = names.map { Mount(DriveSamples.mount.item, named: unwrap(ItemName($0))) }
+            try world.send(SetMounts(mounts, of: ada, replacing: try self.table(world)))
+            return try self.table(world).formerNames
+        }
+        let (first, second) = (unwrap(ItemName("FIRST")), unwrap(ItemName("SECOND")))
+        #expect(try !mount(["first"]).contains(first))
+        #expect(try mount(["second"]).contains(first))
+        _ = try mount((1..<CatalogLimits.formerMountNames).map(String.init))
+        let former = try mount([])
+        #expect(!former.contains(first) && former.contains(second))
     }
 
     @Test func `an own item and a mount of the same name are noticed`() throws {
         let world = try DriveWorld()
-        try world.send(SetMounts([DriveSamples.mount], of: ada, known: self.none))
+        try world.send(SetMounts([DriveSamples.mount], of: ada, replacing: self.none))
         // The name of the mount in other letters.
         try world.change(world.makeFolder(path("PLANS")))
         let table = try self.table(world)
         #expect(table.hidden == [DriveSamples.mount.item])
-        let again = SetMounts(table.mounts, of: ada, known: table.revision)
+        let again = SetMounts(table.mounts, of: ada, replacing: table)
         #expect(try world.send(again) == .mountsChanged)
     }
 

@@ -215,7 +215,7 @@ struct SlotMoveGroups {
                 DriveSamples.job(of: Self.person, UInt64(folder.utf8.count)),
                 known: Timestamp(milliseconds: 0)))
         let mounts = unwrap(try world.ask(MountsQuery(of: Self.person)).found)
-        try world.send(SetMounts([DriveSamples.mount], of: Self.person, known: mounts.revision))
+        try world.send(SetMounts([DriveSamples.mount], of: Self.person, replacing: mounts))
         try world.send(
             RecordAudit([DriveSamples.auditEntry(by: Self.person)], in: world.drive))
     }

@@ -52,6 +52,18 @@ import Testing
         #expect(Self.names(wanted, after: hidden) == ["Plans (carl)", "Plans (anna 2)"])
     }
 
+    @Test func `no item gets the name of a share that has ended`() throws {
+        let (old, new) = (
+            try Self.wanted("Plans", of: "anna"), try Self.wanted("plans", of: "anna", 6)
+        )
+        let before = Self.table(MountPlan.mounts(for: [old], after: Self.table([]), taken: []))
+        #expect(Self.names([new], after: before) == ["plans (anna 2)"])
+        let ended = SetMounts([], of: try #require(PersonName("bob")), replacing: before)
+        let after = MountTable(
+            revision: before.revision, mounts: [], formerNames: ended.formerNames)
+        #expect(Self.names([old, new], after: after) == ["Plans (anna 2)", "plans (anna 3)"])
+    }
+
     @Test func `a long part behind a dot leaves room to tell two files apart`() throws {
         let name = "a." + String(repeating: "x", count: 253)
         let wanted = [

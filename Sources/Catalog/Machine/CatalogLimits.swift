@@ -117,6 +117,8 @@ package enum CatalogLimits {
     package static let linksPerItem = 100
     /// Shared items and drives of teams that sync clients see in a person's own drive.
     package static let mountsPerPerson = 1_000
+    /// Names that a person's mounts no longer have, and that no other mount gets. 8 bytes each.
+    package static let formerMountNames = 1_000
     /// Of what clients say of a folder.
     package static let folderPropertyBytes = 4 << 10
     /// The greatest limit that a link may have, since its row has every download that was counted.

@@ -20,11 +20,16 @@ package struct MountTable: Equatable, Sendable {
     package let mounts: [Mount]
     /// Those whose name an item of the own drive has, too.
     package let hidden: [DriveItem]
+    package let formerNames: FormerNames
 
-    package init(revision: VersionID, mounts: [Mount], hidden: [DriveItem] = []) {
+    package init(
+        revision: VersionID, mounts: [Mount], hidden: [DriveItem] = [],
+        formerNames: FormerNames = FormerNames()
+    ) {
         self.revision = revision
         self.mounts = mounts
         self.hidden = hidden
+        self.formerNames = formerNames
     }
 }
 
@@ -47,7 +52,10 @@ package struct MountsQuery: Query {
         var hidden: [DriveItem] = []
         for mount in table.mounts
         where try view.hasOwnItem(mount.name, of: self.person) { hidden.append(mount.item) }
-        return .found(MountTable(revision: table.revision, mounts: table.mounts, hidden: hidden))
+        return .found(
+            MountTable(
+                revision: table.revision, mounts: table.mounts, hidden: hidden,
+                formerNames: table.formerNames))
     }
 }
 
@@ -61,11 +69,16 @@ package struct SetMounts: Command {
     package let mounts: [Mount]
     /// Of the table that the edge has read.
     package let known: VersionID
+    package let formerNames: FormerNames
 
-    package init(_ mounts: [Mount], of person: PersonName, known: VersionID) {
+    /// The names that only `table` has become former names.
+    package init(_ mounts: [Mount], of person: PersonName, replacing table: MountTable) {
+        let kept = Set(mounts.map(\.name.key))
         self.mounts = mounts
         self.person = person
-        self.known = known
+        self.known = table.revision
+        self.formerNames = table.formerNames.adding(
+            table.mounts.map(\.name).filter { !kept.contains($0.key) })
     }
 
     package enum Outcome: UInt8, CommandOutcome {
@@ -82,7 +95,8 @@ package struct SetMounts: Command {
         }
         for mount in self.mounts
         where try entry.view.hasOwnItem(mount.name, of: self.person) { return .mountsChanged }
-        let table = MountTable(revision: entry.version, mounts: self.mounts)
+        let table = MountTable(
+            revision: entry.version, mounts: self.mounts, formerNames: self.formerNames)
         try entry.slotRows.set(
             MountRows.self, CatalogKeys.mounts(of: self.person), to: table.encoded)
         return .mountsSet
@@ -102,23 +116,27 @@ extension Mount: WireMessage {
 }
 
 extension MountTable: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 adds the former names at the end. A table without any is written in version 1.
+    private static let versionWithFormerNames: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.formerNames.isEmpty ? 1 : Self.versionWithFormerNames)
         writer.write(self.revision.rawValue)
         writer.writeMessages(self.mounts)
         writer.writeMessages(self.hidden)
+        if !self.formerNames.isEmpty { writer.write(self.formerNames) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.versionWithFormerNames)
         let limit = CatalogLimits.mountsPerPerson
         let revision = VersionID(rawValue: try reader.read())
         let mounts: [Mount] = try reader.readMessages(field: "mounts", limit: limit)
         self.init(
             revision: revision, mounts: mounts,
-            hidden: try reader.readMessages(field: "hidden mounts", limit: limit))
+            hidden: try reader.readMessages(field: "hidden mounts", limit: limit),
+            formerNames: version >= Self.versionWithFormerNames
+                ? try FormerNames(from: &reader) : FormerNames())
     }
 }
 
@@ -135,12 +153,13 @@ extension SetMounts: WireMessage {
         writer.write(self.person)
         writer.writeMessages(self.mounts)
         writer.write(self.known.rawValue)
+        if !self.formerNames.isEmpty { writer.write(self.formerNames) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let person = try PersonName(from: &reader)
-        let mounts: [Mount] = try reader.readMessages(
-            field: "mounts", limit: CatalogLimits.mountsPerPerson)
-        self.init(mounts, of: person, known: VersionID(rawValue: try reader.read()))
+        self.person = try PersonName(from: &reader)
+        self.mounts = try reader.readMessages(field: "mounts", limit: CatalogLimits.mountsPerPerson)
+        self.known = VersionID(rawValue: try reader.read())
+        self.formerNames = reader.remaining > 0 ? try FormerNames(from: &reader) : FormerNames()
     }
 }

@@ -5,7 +5,8 @@ import Primitives
 /// same one.
 ///
 /// Each name says whose the item is. A sync client merges a folder of its device with the server's folder of that name. If a
-/// share were called `Photos`, the first sync would send the person's own photos to the owner.
+/// share were called `Photos`, the first sync would send the person's own photos to the owner. For the same reason a mount
+/// never gets a name that an earlier one had: what a device keeps of an ended share becomes the person's own folder.
 package enum MountPlan {
     /// An item of another drive that a person should find in their own.
     package struct Wanted: Equatable, Sendable {
@@ -29,14 +30,16 @@ package enum MountPlan {
     ) -> [Mount] {
         let items = Set(wanted.map(\.item))
         let hidden = Set(table.hidden)
-        var used = taken.union(table.mounts.filter { hidden.contains($0.item) }.map(\.name.key))
         var mounts = table.mounts.filter {
-            items.contains($0.item) && used.insert($0.name.key).inserted
+            items.contains($0.item) && !hidden.contains($0.item) && !taken.contains($0.name.key)
         }
+        var used = taken.union(table.mounts.map(\.name.key))
         let kept = Set(mounts.map(\.item))
         for item in wanted where !kept.contains(item.item) {
             guard mounts.count < CatalogLimits.mountsPerPerson else { break }
-            let name = self.names(for: item).first { used.insert($0.key).inserted }
+            let name = self.names(for: item).first {
+                !table.formerNames.contains($0) && used.insert($0.key).inserted
+            }
             if let name { mounts.append(Mount(item.item, named: name)) }
         }
         return mounts

@@ -141,7 +141,7 @@ package final class Mounts: Sendable {
                 of: mounts.filter { !table.mounts.contains($0) }, person, &taken, deadline)
             guard mounts != table.mounts else { return table }
             // Read again: it has a new revision then.
-            let set = SetMounts(mounts, of: person, known: table.revision)
+            let set = SetMounts(mounts, of: person, replacing: table)
             _ = try await self.drives.submit(set, deadline: deadline)
         }
         throw .access(.unavailable("others go on changing the names of shares"))
@@ -176,7 +176,7 @@ package final class Mounts: Sendable {
             throw .refused(.nameTaken)
         }
         let mounts = table.mounts.map { $0.item == item ? Mount(item, named: name) : $0 }
-        let set = SetMounts(mounts, of: person, known: table.revision)
+        let set = SetMounts(mounts, of: person, replacing: table)
         // Another edge has changed the mounts, or the own drive has the name.
         guard try await self.drives.submit(set, deadline: deadline) == .mountsSet else {
             throw .refused(.nameTaken)

@@ -101,22 +101,23 @@ def requests():
     send("MOVE", own + "copy", status=409, Destination=twin + "/copy")
     send("GET", twin + "/a/b.txt", status=200, User_Agent="WebDAVFS/3.0.0")
 
-    # An own folder that gets the name of a share by another door hides neither.
+    # An own folder that gets the name of a share by another door hides neither. The share gets a name that is new.
+    second = urllib.parse.quote("Plans (carl 2)")
     dora.send("POST", "folders", {"path": "dora/Work (carl)"}, status=201)
     found = root()
-    assert found[f"{name}/"] == "RGDNVCK" and found["Plans%20%28carl%29/"] == "SGDNVCK", found
-    assert send("GET", place + "a/b.txt", status=200)[1] == b"plan b"
+    assert found[f"{name}/"] == "RGDNVCK" and found[f"{second}/"] == "SGDNVCK", found
+    assert send("GET", f"{top}{second}/a/b.txt", status=200)[1] == b"plan b"
 
     # Deleting a share hides it, and the owner keeps everything.
-    send("DELETE", top + "Plans%20%28carl%29", status=204)
-    assert "Plans%20%28carl%29/" not in root()
+    send("DELETE", top + second, status=204)
+    assert f"{second}/" not in root()
     assert carl.send("GET", "content/carl/x/Plans/a/b.txt") == b"plan b"
     dora.send("PATCH", f"shares/with-me/{plans}", {"hidden": False}, status=204)
-    wait("it is back", lambda: "Plans%20%28carl%29/" in root())
+    wait("it is back", lambda: f"{second}/" in root())
     carl.send("DELETE", f"files/{plans}/grants/dora", status=204)
-    wait("the share goes with the right", lambda: "Plans%20%28carl%29/" not in root())
+    wait("the share goes with the right", lambda: f"{second}/" not in root())
     # Its name is free.
-    send("MKCOL", top + "Plans%20%28carl%29", status=201)
+    send("MKCOL", top + second, status=201)
 
 
 def team():
@@ -219,6 +220,19 @@ def clients():
     assert not (common / "b.bin").exists()
     sync(theirs, "carl")
     assert (theirs / "Common/deep/a.txt").read_text() == "changed by dora"
+
+    # The folder is her own now. Another device renames it, and carl shares his again before this one has synced.
+    (common / "deep" / "a.txt").write_text("only for dora")
+    send("MOVE", f"{TREE}dora/Common%20%28carl%29", status=201, Destination=f"{TREE}dora/Old")
+    share(carl, "carl/Common", "editor")
+    wait("the share is back", lambda: any(name.startswith("Common%20%28carl") for name in root()))
+    sync(mine)
+    sync(mine)
+    sync(theirs, "carl")
+    assert snapshot(theirs / "Common") == before
+    (again,) = mine.glob("Common (carl *)")
+    assert snapshot(again) == before
+    assert (mine / "Old/deep/a.txt").read_text() == "only for dora"
 
 
 def check():
