@@ -230,7 +230,13 @@ def clients():
     sync(mine)
     sync(theirs, "carl")
     assert snapshot(theirs / "Common") == before
-    (again,) = mine.glob("Common (carl *)")
+
+    def fetch_share():
+        sync(mine)
+        return list(mine.glob("Common (carl *)"))
+
+    # The news of the first share's end may still have been on its way.
+    (again,) = wait("the device gets the share under a new name", fetch_share, seconds=30)
     assert snapshot(again) == before
     assert (mine / "Old/deep/a.txt").read_text() == "only for dora"
 
