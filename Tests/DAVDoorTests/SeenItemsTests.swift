@@ -54,6 +54,14 @@ import Testing
         #expect(self.takesLast(self.outer) == nil)
     }
 
+    @Test func `a folder's listing proves nothing of files in a folder that moves into it`() {
+        // The file changes at 11. The client lists `outer` at 12, and then moves `inner` into it.
+        self.list(self.root, Self.folder(2, change: 12))
+        let file = Self.file(revision: 11)
+        let lineage = [self.root, self.outer, self.inner, file].map(\.number)
+        #expect(self.seen.verdict(on: file, at: lineage, for: self.device) == .unseen)
+    }
+
     @Test func `each run with a refusal gives the folders above it a new tag`() {
         let tags = [false, true, false, true].map { isRefused in
             self.list(self.root, self.outer)

@@ -189,10 +189,12 @@ package final class SeenItems: Sendable {
     package func verdict(on item: State, at lineage: [ItemNumber], for device: Device) -> Verdict? {
         let evidence = self.tables.withLock { (tables) -> Evidence? in
             guard let run = tables.listings.run(of: device, in: lineage) else { return nil }
-            let changes = lineage.compactMap {
+            // Later listings of folders further up prove nothing: the item may have moved below them since.
+            let changes = lineage.suffix(2).compactMap {
                 tables.listings[Key(device: device, item: $0)]?.folder.change
             }
-            return Evidence(device: device, run: run, compared: changes.max() ?? run.folder.change)
+            return Evidence(
+                device: device, run: run, compared: changes.reduce(run.folder.change, max))
         }
         return evidence.map { self.verdict(on: item, from: $0) }
     }

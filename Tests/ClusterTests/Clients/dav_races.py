@@ -84,6 +84,21 @@ def deletion_follows(race):
     race.owner.send("GET", f"content/{race.name}/plans/c/b/other", status=404)
 
 
+def edit_wins_after_move(race):
+    """The device deletes a file and moves its folder. The file changes just before the client lists the destination."""
+    race.fill("plans/13")
+    race.put("plans/14/first")
+    assert race.device.sync()
+    race.put("plans/14/second")
+    (race.device.folder / "plans/13/a/middle").unlink()
+    (race.device.folder / "plans/13").rename(race.device.folder / "plans/14/13")
+    race.before("PROPFIND", "plans/14", lambda: (race.put("plans/13/a/middle", b"new"), race.put("plans/14/third")))
+    race.device.sync()
+    race.device.sync()
+    assert race.device.sync()
+    assert race.device.contents().get("plans/14/13/a/middle") == b"new", race.device.paths()
+
+
 def both_delete(race):
     """Somebody else deletes the same file first. The client's next run succeeds."""
     race.fill("plans/12")
@@ -210,8 +225,9 @@ def renamed_file_is_known(race):
 work = pathlib.Path(tempfile.mkdtemp())
 for name, client, is_shared in ("nina", Device, False), ("nora", Device, True), ("olga", OwnCloudDevice, False):
     race = Race(f"{name}-{os.urandom(3).hex()}", client, is_shared)
-    for story in (edit_wins, deletion_follows, both_delete, new_files_stay, moved_folder_stays, folder_returns,
-                  own_changes_go, listing_follows, crash_after_move, refused_move, renamed_file_is_known):
+    for story in (edit_wins, edit_wins_after_move, deletion_follows, both_delete, new_files_stay, moved_folder_stays,
+                  folder_returns, own_changes_go, listing_follows, crash_after_move, refused_move,
+                  renamed_file_is_known):
         story(race)
         assert not race.line.traps, f"{story.__name__} has waited in vain for {list(race.line.traps)}"
     # The client for ownCloud deletes unsent files in a folder that is gone.
