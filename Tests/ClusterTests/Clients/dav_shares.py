@@ -223,7 +223,7 @@ def clients():
 
     # The folder is her own now. Another device renames it, and carl shares his again before this one has synced.
     (common / "deep" / "a.txt").write_text("only for dora")
-    send("MOVE", f"{TREE}dora/Common%20%28carl%29", status=201, Destination=f"{TREE}dora/Old")
+    send("MOVE", f"{TREE}dora/Common%20%28carl%29", status=201, Destination=f"{TREE}dora/Leftover")
     share(carl, "carl/Common", "editor")
     wait("the share is back", lambda: any(name.startswith("Common%20%28carl") for name in root()))
     sync(mine)
@@ -238,7 +238,7 @@ def clients():
     # The news of the first share's end may still have been on its way.
     (again,) = wait("the device gets the share under a new name", fetch_share, seconds=30)
     assert snapshot(again) == before
-    assert (mine / "Old/deep/a.txt").read_text() == "only for dora"
+    assert (mine / "Leftover/deep/a.txt").read_text() == "only for dora"
 
 
 def check():
