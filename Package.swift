@@ -289,4 +289,19 @@ let testTargets: [Target] = [
     tests("TidyTests", ["IORuntime"]),
 ]
 
-let package = Package(name: "holdfast", targets: libraries + testTargets)
+/// The named targets and everything that they depend on, in their original order.
+func closure(of names: [String], in targets: [Target]) -> [Target] {
+    var needed = Set(names)
+    for _ in targets {
+        for target in targets where needed.contains(target.name) {
+            for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
+        }
+    }
+    return targets.filter { needed.contains($0.name) }
+}
+
+// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
+let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
+let targets = libraries + testTargets
+let package = Package(
+    name: "holdfast", targets: selected.map { closure(of: $0, in: targets) } ?? targets)

@@ -50,8 +50,10 @@ extension Stage {
             defer { client.closeUnused() }
             do {
                 var fields = FieldBlock()
-                try fields.add("Authorization", "Bearer \(token)")
-                for (name, value) in extra { try fields.add(name, value) }
+                if !extra.contains(where: { $0.name == "Authorization" }) {
+                    try fields.add("Authorization", "Bearer \(token)")
+                }
+                for (name, value) in extra where !value.isEmpty { try fields.add(name, value) }
                 let request = try OutgoingRequest(
                     method, target: target, host: machine.host, fields: fields)
                 let response = try await client.send(
