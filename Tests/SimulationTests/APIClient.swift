@@ -1,7 +1,9 @@
 import Catalog
 import Documents
 import HTTPSyntax
+import IORuntime
 import Primitives
+import SimulatedRuntime
 import Simulation
 import Testing
 
