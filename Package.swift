@@ -10,6 +10,13 @@ let swiftSettings: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
+// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
+let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
+
+/// `ops/test` turns indexing off, but SwiftPM's test discovery needs an index of the test targets.
+let testSettings: [SwiftSetting] =
+    selected == nil ? [] : [.unsafeFlags(["-index-store-path", ".build/debug/index/store"])]
+
 /// What every module above the base may import, and what everything from the shells up may too.
 let base = ["Primitives", "Wire", "OrderedStorage", "Telemetry"]
 let cores = [
@@ -33,7 +40,7 @@ func program(_ name: String, _ dependencies: [String]) -> Target {
 func tests(_ name: String, _ dependencies: [String] = [], resources: [Resource] = []) -> Target {
     .testTarget(
         name: name, dependencies: (base + dependencies).map { .byName(name: $0) },
-        resources: resources, swiftSettings: swiftSettings)
+        resources: resources, swiftSettings: swiftSettings + testSettings)
 }
 
 let libraries: [Target] = [
@@ -300,8 +307,6 @@ func closure(of names: [String], in targets: [Target]) -> [Target] {
     return targets.filter { needed.contains($0.name) }
 }
 
-// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
-let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
 let targets = libraries + testTargets
 let package = Package(
     name: "holdfast", targets: selected.map { closure(of: $0, in: targets) } ?? targets)
