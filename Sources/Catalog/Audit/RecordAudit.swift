@@ -6,7 +6,7 @@ internal import Wire
 /// changes of accounts.
 package struct RecordAudit: Command {
     package static let rules = CommandRules(
-        tag: 83, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 83, scope: .dataGroups, proposer: .anyNode)
 
     package let drive: BucketName
     /// At most `CatalogLimits.auditEntriesPerCommand`.
@@ -23,6 +23,9 @@ package struct RecordAudit: Command {
     }
 
     package var slot: Slot? { self.drive.slot }
+
+    /// Changes to accounts work on a full cluster, so they must be audited there too.
+    package var grows: Bool { self.entries.contains { $0.action == .read } }
 
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
         guard try entry.anyBucket(self.drive) != nil else { return .noSuchBucket }

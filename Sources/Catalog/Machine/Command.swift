@@ -31,6 +31,9 @@ package protocol Command: WireMessage, Equatable {
 
     /// Whether this command permanently enlarges the state. A leader refuses such commands while
     /// disks are full. Implemented only if it depends on the command's fields.
+    ///
+    /// It is false for every command that signing in, reading, deleting or revoking needs (promise
+    /// P8). That includes setting a role, which may be a downgrade.
     var grows: Bool { get }
 
     /// Decides the command and writes what it changes. A command that is refused must change nothing,

@@ -5,7 +5,7 @@ internal import Wire
 /// Signs a person in. Only a leader that has checked the password itself proposes this.
 package struct CreatePersonSession: Command {
     package static let rules = CommandRules(
-        tag: 51, scope: .dataGroups, proposer: .leader, mayRepeat: true, grows: true)
+        tag: 51, scope: .dataGroups, proposer: .leader, mayRepeat: true)
 
     package let person: PersonName
     package let token: SessionToken

@@ -5,7 +5,7 @@ internal import Wire
 /// Changes the list of a team. The role itself stands in the person's row: `SetMembership`.
 package struct ListTeamMember: Command {
     package static let rules = CommandRules(
-        tag: 59, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 59, scope: .dataGroups, proposer: .operator, mayRepeat: true)
 
     package let team: PersonName
     package let person: PersonName
@@ -49,7 +49,7 @@ package struct ListTeamMember: Command {
 /// Gives a person a role in a team, or takes it away. Drives check this row, not the team's list of members.
 package struct SetMembership: Command {
     package static let rules = CommandRules(
-        tag: 60, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 60, scope: .dataGroups, proposer: .operator, mayRepeat: true)
 
     package let person: PersonName
     package let team: PersonName

@@ -6,7 +6,7 @@ internal import Wire
 /// operators can only take it away, for somebody who has lost it.
 package struct SetSecondFactor: Command {
     package static let rules = CommandRules(
-        tag: 57, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
+        tag: 57, scope: .dataGroups, proposer: .operator, mayRepeat: true)
 
     package let person: PersonName
     package let factor: SecondFactor?

@@ -62,7 +62,7 @@ package struct MountsQuery: Query {
 /// Replaces the mounts of a person.
 package struct SetMounts: Command {
     package static let rules = CommandRules(
-        tag: 89, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 89, scope: .dataGroups, proposer: .anyNode)
 
     package let person: PersonName
     /// At most `CatalogLimits.mountsPerPerson`.

@@ -5,7 +5,7 @@ internal import Wire
 /// Records with a person that an item is shared with them, or no longer is. The drive's group has decided it.
 package struct RecordShare: Command {
     package static let rules = CommandRules(
-        tag: 73, scope: .dataGroups, proposer: .anyNode, mayRepeat: true, grows: true)
+        tag: 73, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
 
     package let notice: ShareNotice
     package init(_ notice: ShareNotice) { self.notice = notice }

@@ -6,7 +6,7 @@ internal import Wire
 /// `ShareNotice`.
 package struct SetGrant: DriveCommand {
     package static let rules = CommandRules(
-        tag: 71, scope: .dataGroups, proposer: .anyNode, grows: true)
+        tag: 71, scope: .dataGroups, proposer: .anyNode)
 
     package let drive: BucketName
     /// Who shares the item.

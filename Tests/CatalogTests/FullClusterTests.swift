@@ -1,0 +1,31 @@
+import Catalog
+import Testing
+
+/// Promise P8: a leader with full disks rejects exactly the commands that grow.
+@Suite struct FullClusterTests {
+    /// Commands that sign in, lower or revoke access, or that reading needs afterwards.
+    private static let accessCommands: Set = [
+        "CreatePersonSession", "TouchPersonSession", "OpenSession", "SetMounts", "CountDownload",
+        "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
+        "SetMembership", "ListTeamMember", "ChangePerson", "SetPassword", "InvitePerson",
+        "AcceptInvitation", "SetSecondFactor", "SetAccessKeyState", "RaiseLinkEpoch",
+        "HandOverDrive",
+    ]
+    private static let removingVerbs = [
+        "Delete", "Remove", "Revoke", "End", "Purge", "Empty", "Abort", "Expire",
+    ]
+
+    @Test func `no command that signs in, deletes or removes access grows`() throws {
+        var seen: Set<String> = []
+        for operation in try CatalogFormatTests.operations() {
+            let name = "\(type(of: operation.command))"
+            seen.insert(name)
+            if Self.accessCommands.contains(name)
+                || Self.removingVerbs.contains(where: { name.hasPrefix($0) })
+            {
+                #expect(!operation.grows, "\(name)")
+            }
+        }
+        #expect(Self.accessCommands.subtracting(seen) == [])
+    }
+}
