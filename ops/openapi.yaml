@@ -1335,9 +1335,11 @@ paths:
       summary: What changed below a folder
       description: >
         Ask without `since` for a cursor first, and then list the folder. From then on, ask with the last
-        cursor. A folder that is new to the client is reported without its contents: list it. `left` says that
-        a file is no longer in that folder; it is gone only if no other entry has it by the end of the pass.
-        After `reset`, list everything again.
+        cursor. A folder that is new to the client is reported without its contents: list it. `changed` has
+        a file's current name and folder, also after a move. `left` says that it is nowhere below the folder any
+        more. Apply entries in order; a file may be reported more than once, and before its folder. When
+        `has_more` is false, the result is the tree at that moment: only then delete what has left, with
+        everything that is still in it. After `reset`, list everything again.
       parameters:
         - name: folder
           in: query
@@ -1371,8 +1373,7 @@ paths:
                         kind: {type: string, enum: [changed, left]}
                         file: {$ref: "#/components/schemas/File"}
                         id: {type: string}
-                        name: {type: string}
-                        parent_id: {type: string}
+                        parent_id: {type: string, description: A folder that the file has left}
         default: {$ref: "#/components/responses/Problem"}
   /v1/notifications:
     get:

@@ -46,6 +46,53 @@ import Testing
         #expect(try world.group.manifestCount(of: world.drive) == Int(model.files(.root)))
     }
 
+    @Test(arguments: 1...12 as ClosedRange<UInt64>)
+    func `a pass of the change feed ends with the current tree, whatever changes between pages`(
+        seed: UInt64
+    ) throws {
+        let world = try DriveWorld()
+        var model = DriveModel()
+        var random = SeededGenerator(seed: seed)
+        var reader = ChangeReader(world)
+        try reader.readAll()
+        for _ in 0..<15 {
+            for _ in 0..<4 { try Self.changeTogether(world, &model, &random) }
+            var interruptions = Int.random(in: 1...5, using: &random)
+            try reader.readChanges(pageSize: Int.random(in: 1...3, using: &random)) {
+                guard interruptions > 0 else { return }
+                interruptions -= 1
+                try Self.changeTogether(world, &model, &random)
+            }
+        }
+    }
+
+    @Test(arguments: ["c/y", "c"], 1...4)
+    func `an item that moves behind the reader keeps its changes`(moved: String, page: Int) throws {
+        let world = try DriveWorld()
+        let files = ["a/x", "b/1", "b/2", "b/3", "c/y"]
+        for file in files { try world.change(world.put(path(file), makesFolders: true)) }
+        var reader = ChangeReader(world)
+        try reader.readAll()
+        for file in files { try world.change(world.put(path(file), size: 5)) }
+        var pages = 0
+        try reader.readChanges(pageSize: 1) {
+            pages += 1
+            if pages == page { try world.change(world.move(path(moved), to: path("a/moved"))) }
+        }
+        #expect(pages >= page)
+    }
+
+    @Test func `the feed reports a file that was purged from a folder in the trash`() throws {
+        let world = try DriveWorld()
+        let file = try world.change(world.put(path("g/x"), makesFolders: true)).item
+        var reader = ChangeReader(world)
+        try reader.readAll()
+        try world.change(world.delete(path("g")))
+        try world.change(PurgeItem(file.number, in: world.drive, by: ada))
+        try world.change(world.move(ItemPath(from: file.folder), to: path("g")))
+        try reader.readChanges(pageSize: 10)
+    }
+
     /// Has one entry of the log change the drive a few times.
     private static func changeTogether(
         _ world: DriveWorld, _ model: inout DriveModel, _ random: inout SeededGenerator
@@ -180,12 +227,11 @@ struct ChangeReader {
         }
     }
 
-    mutating func readChanges(pageSize: Int) throws {
+    /// Reads one pass, and checks that the copy is then equal to the drive.
+    mutating func readChanges(pageSize: Int, betweenPages: () throws -> Void = {}) throws {
         var places: [ChangePlace] = []
-        var next: VersionID?
-        var left: [(ItemNumber, from: ItemNumber)] = []
-        var met: Set<ItemNumber> = []
-        repeat {
+        var left: Set<ItemNumber> = []
+        while true {
             let page = unwrap(
                 try self.world.ask(
                     ItemChangesQuery(
@@ -193,23 +239,24 @@ struct ChangeReader {
                         for: self.world.owner, start: places, limit: pageSize)
                 ).found)
             #expect(page.isComplete)
-            next = next ?? page.folder.item.change
             for entry in page.entries {
                 switch entry {
                 case .item(let item):
-                    let isNew = self.items[item.number] == nil
-                    self.items[item.number] = item
-                    met.insert(item.number)
+                    let isNew = self.items.updateValue(item, forKey: item.number) == nil
+                    left.remove(item.number)
                     if item.isFolder, isNew { try self.list(item.number) }
-                case .left(let departure, let folder): left.append((departure.number, folder))
+                case .left(let number, _):
+                    let now = ItemQuery(
+                        ItemPath(from: number), in: self.world.drive, for: self.world.owner)
+                    #expect(try self.world.ask(now).found?.place.isPresent != true)
+                    left.insert(number)
                 }
             }
             places = page.next
-        } while !places.isEmpty
-        for (item, folder) in left where !met.contains(item) && self.items[item]?.folder == folder {
-            self.remove(item)
+            if places.isEmpty { break }
+            try betweenPages()
         }
-        self.since = unwrap(next)
+        for item in left { self.remove(item) }
         let copy = self.items.mapValues { "\($0.folder) \($0.name) \($0.revision)" }
         try self.readAll()
         #expect(copy == self.items.mapValues { "\($0.folder) \($0.name) \($0.revision)" })

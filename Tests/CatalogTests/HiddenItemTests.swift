@@ -83,6 +83,31 @@ import Testing
         #expect(try versions(for: self.bob) == 1)
     }
 
+    @Test func `a folder's past stays hidden when it leaves the folder that brought it`() throws {
+        let world = try DriveWorld()
+        try world.change(world.makeFolder(path("open")))
+        try self.share("open", world)
+        try world.change(world.put(path("private/inner/old"), makesFolders: true))
+        try world.change(world.delete(path("private/inner/old")))
+        world.group.pass(.seconds(1))
+        try world.change(world.move(path("private"), to: path("open/private")))
+        try world.change(world.move(path("open/private/inner"), to: path("open/inner")))
+        #expect(try world.ask(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+    }
+
+    @Test(arguments: ["inbox", "inbox/secret/inner"])
+    func `a former uploader sees nothing from before they could read`(folder: String) throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("inbox/secret/inner/old"), makesFolders: true))
+        try self.share("inbox", world, as: .uploader)
+        try world.change(world.delete(path("inbox/secret/inner/old")))
+        world.group.pass(.seconds(1))
+        try self.share(folder, world, as: .viewer)
+        #expect(try world.ask(TrashQuery(of: world.drive, for: self.bob)).found?.items == [])
+        let found = try world.ask(ItemQuery(path(folder), in: world.drive, for: self.bob)).found
+        #expect(found?.place.folders == [])
+    }
+
     @Test func `nobody deletes for good what was deleted before they came`() throws {
         let world = try DriveWorld()
         let old = try world.change(world.put(path("open/old"), makesFolders: true)).item

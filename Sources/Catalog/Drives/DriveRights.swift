@@ -20,7 +20,7 @@ package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
 package struct Grant: Equatable, Sendable {
     package let role: DriveRole
     package let grantedBy: PersonName
-    /// When the person first got a role on the item.
+    /// When the user got the role, or an earlier one that let them see the item.
     package let granted: Timestamp
     /// The change number at that time.
     package let change: VersionID
@@ -75,10 +75,17 @@ struct ItemAccess {
     }
 
     /// Adds a grant on an item further down. The strongest role counts.
-    mutating func add(_ grant: Grant) {
+    mutating func add(_ grant: Grant, on item: ItemNumber) {
+        // An uploader sees nothing, so that role opens no history and no folder above.
+        if grant.role >= .viewer {
+            if self.role == .uploader {
+                (self.top, self.since) = (item, grant.moment)
+            } else if let since, grant.change < since.change {
+                self.since = grant.moment
+            }
+        }
         self.role = max(self.role, grant.role)
         self.mayAdd = self.mayAdd || grant.role.mayAdd
-        if let since, grant.change < since.change { self.since = grant.moment }
     }
 
     /// The next item further down was moved here, where the person sees it.

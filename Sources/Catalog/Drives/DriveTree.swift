@@ -256,9 +256,9 @@ final class DriveTree {
         if let top = folders.lastIndex(where: { !$0.isPresent }) {
             self.drive.trashBytes = self.drive.trashBytes.adding(-Int64(clamping: item.bytes))
             self.mark(folders[top...], difference)
-            return
+        } else {
+            self.mark(folders, difference)
         }
-        self.mark(folders, difference)
         let departure = Departure(
             number: item.number, name: item.name, time: self.entry.now, change: self.entry.version)
         let key = CatalogKeys.departure(

@@ -67,7 +67,7 @@ package struct DriveView {
                 if rights == nil {
                     rights = ItemAccess(grant, on: item.number, ownedBy: owner)
                 } else {
-                    rights?.add(grant)
+                    rights?.add(grant, on: item.number)
                 }
             }
         }

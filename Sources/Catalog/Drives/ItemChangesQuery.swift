@@ -7,6 +7,9 @@ internal import Wire
 /// The answer enters only folders in which something changed, and finds their changed children by the order
 /// of changes, however many others there are. A folder that came from elsewhere is reported without its
 /// contents: a reader that doesn't have it lists it whole.
+///
+/// Every entry states what is true when its page is read. A pass ends only when it has caught up
+/// with the changes made between its pages, so the reader then has the tree of the last page.
 package struct ItemChangesQuery: Query {
     package static let rules = QueryRules(tag: 68, answerTag: 68, mayAnswerFromMemory: false)
 
@@ -37,6 +40,9 @@ package struct ItemChangesQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
+    /// Index rows that one page examines. A page that reaches this limit is short.
+    private static let maxStepsPerPage = 10_000
+
     package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<ItemChanges> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let row = try drive.row() else {
@@ -47,7 +53,7 @@ package struct ItemChangesQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access)
         else { return .absent }
-        // The names of what left the folder earlier are hidden from a person who got a right later.
+        // What happened before the user got access is hidden.
         let first = max(row.forgotten, access.since?.change ?? row.forgotten)
         let life = (found.folders.first ?? folder).created
         var changes = ItemChanges(
@@ -56,12 +62,16 @@ package struct ItemChangesQuery: Query {
         guard changes.isComplete else { return .found(changes) }
         let steps = try drive.countOfSteps(self.start.lazy.map(\.folder), from: folder.number)
         var walk = ChangeWalk(
-            view: drive, since: self.since,
+            view: drive, top: folder, since: self.since,
             places: steps == 0
-                ? [ChangePlace(folder: folder.number, after: self.since)]
+                ? [ChangePlace(entering: folder, since: self.since)]
                 : self.start[..<steps].map { $0.notBefore(self.since) })
-        while changes.entries.count < self.limit, let entry = try walk.next() {
-            changes.entries.append(entry)
+        var reported: Set<ItemNumber> = []
+        for _ in 0..<Self.maxStepsPerPage {
+            guard changes.entries.count < self.limit, !walk.places.isEmpty else { break }
+            if let entry = try walk.step(), reported.insert(entry.number).inserted {
+                changes.entries.append(entry)
+            }
         }
         changes.next = walk.places
         return .found(changes)
@@ -69,7 +79,7 @@ package struct ItemChangesQuery: Query {
 }
 
 package struct ItemChanges: Equatable, Sendable {
-    /// The folder as it is now. Its change number is the one to ask from next time, if this is the first page.
+    /// The folder as it is now. Its change number is the one to ask from next time, if this is the last page.
     package let folder: LocatedItem
     /// When the drive was created. A drive that was restored from a backup has the same name and another life, in which
     /// older change numbers mean nothing.
@@ -81,26 +91,43 @@ package struct ItemChanges: Equatable, Sendable {
     package fileprivate(set) var next: [ChangePlace] = []
 
     package enum Entry: Equatable, Sendable {
+        /// The item is below the folder, at this location.
         case item(Item)
-        /// The item is no longer in this folder. It may be in another one.
-        case left(Departure, from: ItemNumber)
+        /// The item is nowhere below the folder any more. It was in `from` at some time.
+        ///
+        /// There is no name: the item may have left before the reader was allowed to see `from`.
+        case left(ItemNumber, from: ItemNumber)
+
+        fileprivate var number: ItemNumber {
+            switch self {
+            case .item(let item): item.number
+            case .left(let number, _): number
+            }
+        }
     }
 }
 
 /// How far a reader has come in one folder: first in what left it, then in what changed in it.
 package struct ChangePlace: Equatable, Sendable {
     package let folder: ItemNumber
+    /// Changes in the folder up to this one are not reported.
+    fileprivate var since: VersionID
+    /// The folder's last change when the walk entered it.
+    fileprivate let entered: VersionID
     fileprivate var isPastDepartures = false
     fileprivate var change: VersionID
     fileprivate var item = ItemNumber(rawValue: .max)
 
-    fileprivate init(folder: ItemNumber, after change: VersionID) {
-        self.folder = folder
-        self.change = change
+    fileprivate init(entering folder: Item, since: VersionID) {
+        self.folder = folder.number
+        self.since = since
+        self.entered = folder.change
+        self.change = since
     }
 
     fileprivate func notBefore(_ change: VersionID) -> Self {
         var place = self
+        place.since = max(self.since, change)
         place.change = max(self.change, self.isPastDepartures ? change.listed : change)
         return place
     }
@@ -113,33 +140,52 @@ extension VersionID {
 
 private struct ChangeWalk {
     let view: DriveView
+    /// The folder that was asked for.
+    let top: Item
+    /// The change up to which the reader knew the tree when the pass began.
     let since: VersionID
-    /// From the folder that was asked for down to the one that is read now.
+    /// From `top` down to the folder that is read now. Empty at the end of the pass.
     var places: [ChangePlace]
 
-    mutating func next() throws(StoreFault) -> ItemChanges.Entry? {
-        while let place = self.places.last {
-            if !place.isPastDepartures {
-                if let departure = try self.departure(after: place) {
-                    self.advance(to: departure.change, departure.number)
-                    return .left(departure, from: place.folder)
-                }
-                self.places[self.places.count - 1].isPastDepartures = true
-                self.advance(to: self.since.listed, ItemNumber(rawValue: .max))
-                continue
+    /// Examines one index row, and returns its entry if it has one.
+    mutating func step() throws(StoreFault) -> ItemChanges.Entry? {
+        guard let place = self.places.last else { return nil }
+        if !place.isPastDepartures {
+            if let departure = try self.departure(after: place) {
+                self.advance(to: departure.change, departure.number)
+                return try self.itemBelowTop(departure.number).map { .item($0) }
+                    ?? .left(departure.number, from: place.folder)
             }
-            guard let (item, listed) = try self.item(after: place) else {
-                self.places.removeLast()
-                continue
-            }
-            self.advance(to: listed, item.number)
-            guard item.change > self.since else { continue }
-            if item.isFolder, self.places.count < CatalogLimits.itemDepth {
-                self.places.append(ChangePlace(folder: item.number, after: self.since))
-            }
-            if item.revision > self.since { return .item(item) }
+            self.places[self.places.count - 1].isPastDepartures = true
+            self.advance(to: place.since.listed, ItemNumber(rawValue: .max))
+            return nil
         }
-        return nil
+        guard let (item, listed) = try self.item(after: place) else {
+            self.places.removeLast()
+            if self.places.isEmpty, place.entered != self.top.change {
+                // Something changed between two pages, perhaps where the walk had already been.
+                self.places = [ChangePlace(entering: self.top, since: place.entered)]
+            }
+            return nil
+        }
+        self.advance(to: listed, item.number)
+        guard item.change > place.since else { return nil }
+        let isChanged = item.revision > place.since
+        if item.isFolder, self.places.count < CatalogLimits.itemDepth {
+            // A folder that moved between two pages may have escaped the walk so far.
+            self.places.append(
+                ChangePlace(entering: item, since: isChanged ? self.since : place.since))
+        }
+        return isChanged ? .item(item) : nil
+    }
+
+    /// The item, or `nil` if it was deleted or is not below `top`.
+    private func itemBelowTop(_ number: ItemNumber) throws(StoreFault) -> Item? {
+        guard let item = try self.view.item(number), item.isPresent,
+            let folders = try self.view.folders(above: item),
+            let start = folders.firstIndex(where: { $0.number == self.top.number })
+        else { return nil }
+        return folders[(start + 1)...].allSatisfy(\.isPresent) ? item : nil
     }
 
     private mutating func advance(to change: VersionID, _ item: ItemNumber) {
@@ -203,16 +249,19 @@ extension ItemChangesQuery: WireMessage {
 extension ChangePlace: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.folder.rawValue)
+        writer.write(self.since.rawValue)
+        writer.write(self.entered.rawValue)
         writer.write(self.isPastDepartures)
         writer.write(self.change.rawValue)
         writer.write(self.item.rawValue)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let folder = ItemNumber(rawValue: try reader.read())
-        let isPastDepartures = try reader.readBool()
-        self.init(folder: folder, after: VersionID(rawValue: try reader.read()))
-        self.isPastDepartures = isPastDepartures
+        self.folder = ItemNumber(rawValue: try reader.read())
+        self.since = VersionID(rawValue: try reader.read())
+        self.entered = VersionID(rawValue: try reader.read())
+        self.isPastDepartures = try reader.readBool()
+        self.change = VersionID(rawValue: try reader.read())
         self.item = ItemNumber(rawValue: try reader.read())
     }
 }
@@ -239,9 +288,9 @@ extension ItemChanges.Entry: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         switch self {
         case .item(let item): writer.write(tag: 1) { $0.write(item) }
-        case .left(let departure, let folder):
+        case .left(let item, let folder):
             writer.write(tag: 2) {
-                $0.write(departure)
+                $0.write(item.rawValue)
                 $0.write(folder.rawValue)
             }
         }
@@ -252,8 +301,8 @@ extension ItemChanges.Entry: WireMessage {
         switch try reader.read(UInt8.self) {
         case 1: self = .item(try Item(from: &reader))
         case 2:
-            let departure = try Departure(from: &reader)
-            self = .left(departure, from: ItemNumber(rawValue: try reader.read()))
+            let item = ItemNumber(rawValue: try reader.read())
+            self = .left(item, from: ItemNumber(rawValue: try reader.read()))
         default: throw .invalid(field: "change", offset: at)
         }
     }

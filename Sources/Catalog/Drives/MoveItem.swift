@@ -107,6 +107,10 @@ package struct MoveItem: DriveCommand {
         moved.state = .present
         if try tree.isShared(target.folders, beyond: source.folders) {
             moved.shared = DriveMoment(time: tree.entry.now, change: tree.entry.version)
+        } else {
+            // What the folders that it leaves have hidden of its past stays hidden.
+            let left = source.items.filter { old in !folders.contains { $0.number == old.number } }
+            moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
         moved.change(by: self.subject.person, tree.entry)
         tree.write(moved, from: item)

@@ -55,9 +55,10 @@ package struct SetGrant: DriveCommand {
             if before == nil, try self.isFull(item.number, entry) {
                 return .driveRefused(.limitReached)
             }
+            let seen = before?.role == .uploader ? nil : before
             let grant = Grant(
-                role: role, grantedBy: self.subject.person, granted: before?.granted ?? entry.now,
-                change: before?.change ?? entry.version)
+                role: role, grantedBy: self.subject.person, granted: seen?.granted ?? entry.now,
+                change: seen?.change ?? entry.version)
             entry.put(rows, key, grant.encoded)
         } else {
             entry.delete(rows, key)

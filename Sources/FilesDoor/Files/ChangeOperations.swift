@@ -46,11 +46,10 @@ enum ChangeOperations {
             return await self.respond(
                 [], latest, isReset: true, hasMore: false, as: changes.folder.role, request)
         }
-        var next = cursor
+        var next = ChangeCursor(
+            since: changes.next.isEmpty ? changes.folder.item.change : cursor.since,
+            life: cursor.life)
         next.places = changes.next
-        // The number is taken with the first page, so that nothing between two pages is missed.
-        if cursor.places.isEmpty { next.until = changes.folder.item.change }
-        if next.places.isEmpty { next = ChangeCursor(since: next.until, life: next.life) }
         let entries = changes.entries.map {
             self.describe($0, in: folder.drive, of: changes.folder.owner)
         }
@@ -122,11 +121,10 @@ enum ChangeOperations {
                     "file",
                     FileDocument.make(item, in: drive, folderPath: "", owner: owner, role: nil)),
             ])
-        case .left(let departure, let folder):
+        case .left(let item, let folder):
             return .object([
                 Member("kind", .text("left")),
-                Member("id", .text(FileDocument.id(departure.number, in: drive))),
-                Member("name", .text(departure.name.description)),
+                Member("id", .text(FileDocument.id(item, in: drive))),
                 Member("parent_id", .text(FileDocument.id(folder, in: drive))),
             ])
         }
@@ -138,23 +136,19 @@ private struct ChangeCursor {
     let since: VersionID
     /// See `ItemChanges.life`.
     let life: Timestamp?
-    /// The change that the next pass begins with.
-    var until: VersionID
     /// Within a pass: where the next page begins.
     var places: [ChangePlace] = []
 
     init(since: VersionID, life: Timestamp?) {
         self.since = since
         self.life = life
-        self.until = since
     }
 
     var text: String {
         var writer = ByteWriter()
-        writer.write(UInt8(1))
+        writer.write(UInt8(2))
         writer.write(self.life?.milliseconds ?? 0)
         writer.write(self.since.rawValue)
-        writer.write(self.until.rawValue)
         writer.writeArray(self.places) { $1.encode(into: &$0) }
         return Base64.encodeForURL(writer.bytes)
     }
@@ -163,10 +157,9 @@ private struct ChangeCursor {
         guard let bytes = Base64.decodeForURL(text) else { return nil }
         var reader = ByteReader(bytes)
         do throws(FormatFault) {
-            guard try reader.read(UInt8.self) == 1 else { return nil }
+            guard try reader.read(UInt8.self) == 2 else { return nil }
             self.life = Timestamp(milliseconds: try reader.read())
             self.since = VersionID(rawValue: try reader.read())
-            self.until = VersionID(rawValue: try reader.read())
             self.places = try reader.readArray(
                 field: "places", limit: CatalogLimits.itemDepth
             ) { (reader) throws(FormatFault) in try ChangePlace(from: &reader) }

@@ -107,8 +107,8 @@ ada.send("GET", "content/ada/work/notes/a b.txt", status=404)
 assert ada.at(2).send("GET", f"files/{note['id']}")["path"] == "ada/Play/notes/a b.txt"
 assert ada.send("GET", "content/ada/Play/notes/a b.txt") == text
 changes = ada.at(1).send("GET", f"changes?since={cursor}")
-assert [change["kind"] for change in changes["changes"]] == ["left", "changed"], changes
-assert changes["changes"][1]["file"]["id"] == work["id"]
+assert [change["kind"] for change in changes["changes"]] == ["changed"], changes
+assert changes["changes"][0]["file"]["id"] == work["id"]
 assert ada.send("GET", f"changes?since={changes['cursor']}")["changes"] == []
 
 # Conditions, versions and trash.

@@ -62,16 +62,23 @@ export class Folder {
             const parent = change.file?.parent_id ?? change.parent_id;
             if (driveOf(id) !== driveOf(this.file.id)) continue;
             if (id === this.file.id) {
-                found.isMoved ||= change.kind === "left" || change.file.name !== this.file.name;
-            } else if (parent !== this.file.id) {
-                found.isChangedElsewhere = true;
-            } else if (change.kind === "left") {
-                found.isChanged = this.#files.delete(id) || found.isChanged;
+                found.isMoved ||= change.kind === "left" || change.file.name !== this.file.name
+                    || BigInt(change.file.change) > BigInt(this.file.change) && parent !== this.file.parent_id;
+            } else if (change.kind === "left" || parent !== this.file.id) {
+                found.isChangedElsewhere ||= parent !== this.file.id;
+                found.isChanged = this.#drop(id, change.file) || found.isChanged;
             } else {
                 found.isChanged = this.#take(change.file) || found.isChanged;
             }
         }
         return found;
+    }
+
+    /** Removes an entry that was deleted, or that is now `moved` in another folder. */
+    #drop(id, moved) {
+        const known = this.#files.get(id);
+        if (!known || moved && BigInt(known.change) >= BigInt(moved.change)) return false;
+        return this.#files.delete(id);
     }
 
     #take(file) {
