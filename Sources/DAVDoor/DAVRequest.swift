@@ -140,11 +140,12 @@ struct DAVRequest {
     }
 
     /// Of a document.
-    private static let elementLimit = 10_000
+    private static let elementLimit = 1_000
+    private static let maxDocumentBytes: UInt64 = 256 << 10
 
     /// The XML that it brings; nil if it has no body.
     func document() async throws(DAVProblem) -> XMLElement? {
-        let body = ExchangeBody(self.exchange, limitBytes: 256 << 10)
+        let body = ExchangeBody(self.exchange, limitBytes: Self.maxDocumentBytes)
         var bytes: [UInt8] = []
         while true {
             let next: [UInt8]

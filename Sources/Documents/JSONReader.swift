@@ -4,8 +4,10 @@ extension JSONValue {
     /// Reads a document that holds one value (RFC 8259). Nil for anything else, for a document
     /// beyond the limits, and for an object with the same name twice, which two readers could
     /// understand in two ways.
-    package init?(_ document: [UInt8]) {
-        var reader = JSONReader(bytes: document)
+    ///
+    /// - Parameter maxValues: A value takes some fifty bytes of memory, and two of the document.
+    package init?(_ document: [UInt8], maxValues: Int = 1 << 20) {
+        var reader = JSONReader(bytes: document, maxValues: maxValues)
         guard let value = reader.readValue(depth: 0), reader.isAtEnd else { return nil }
         self = value
     }
@@ -14,16 +16,18 @@ extension JSONValue {
 private struct JSONReader {
     /// The status of a node has five levels, and a policy too.
     private static let depthLimit = 16
-    /// A value takes some fifty bytes of memory, and two of the document.
-    private static let valueLimit = 1 << 20
     /// Comparing so many names costs less than hashing them.
     private static let fewMembers = 16
 
     private let bytes: [UInt8]
+    private let maxValues: Int
     private var position = 0
     private var valueCount = 0
 
-    init(bytes: [UInt8]) { self.bytes = bytes }
+    init(bytes: [UInt8], maxValues: Int) {
+        self.bytes = bytes
+        self.maxValues = maxValues
+    }
 
     var isAtEnd: Bool {
         mutating get {
@@ -35,7 +39,7 @@ private struct JSONReader {
     mutating func readValue(depth: Int) -> JSONValue? {
         self.skipBlanks()
         self.valueCount += 1
-        guard depth < Self.depthLimit, self.valueCount <= Self.valueLimit,
+        guard depth < Self.depthLimit, self.valueCount <= self.maxValues,
             self.position < self.bytes.count
         else { return nil }
         switch self.bytes[self.position] {

@@ -33,22 +33,39 @@ package struct XMLElement: Equatable, Sendable {
         case malformed(offset: Int)
         case tooDeep(limit: Int)
         case tooManyElements(limit: Int)
+        case nameTooLong(limit: Int)
+        case tooManyAttributes(limit: Int)
     }
 
     /// Elements inside elements; S3's documents have five levels.
     package static let depthLimit = 32
     /// Enough for a page of a thousand entries with a hundred elements each.
     package static let elementLimit = 1 << 17
+    /// The longest name or namespace. A namespace is declared once, but is written out with every
+    /// element that uses it.
+    package static let maxNameBytes = 256
+    /// The most attributes of an element, including the namespace declarations in scope.
+    package static let maxAttributes = 64
 
     /// The outermost element of a document.
     ///
-    /// - Parameter elementLimit: in the whole document. An element takes some hundred bytes of
-    ///   memory, and four of the document.
+    /// - Parameter elementLimit: elements and attributes in the whole document. Each takes some
+    ///   hundred bytes of memory, and four of the document.
     package static func read(
         _ document: [UInt8], elementLimit: Int = XMLElement.elementLimit
     ) throws(Fault) -> XMLElement {
         var reader = XMLReader(document)
         return try reader.readDocument(elementLimit: elementLimit)
+    }
+
+    /// Joins adjacent text, so that the number of nodes is bounded by the number of elements.
+    mutating func append(_ text: String) {
+        guard case .text(var joined) = self.contents.last else {
+            return self.contents.append(.text(text))
+        }
+        self.contents.removeLast()
+        joined += text
+        self.contents.append(.text(joined))
     }
 
     /// Without its namespace.

@@ -44,10 +44,10 @@ struct XMLReader {
                 if self.open.isEmpty {
                     guard text.utf8.allSatisfy(Self.isBlank) else { throw self.malformed }
                 } else if !text.isEmpty {
-                    self.open[self.open.count - 1].element.contents.append(.text(text))
+                    self.open[self.open.count - 1].element.append(text)
                 }
             case .opened(let element, let isEmpty):
-                elementCount += 1
+                elementCount += 1 + element.element.attributes.count
                 guard self.open.count < XMLElement.depthLimit else {
                     throw .tooDeep(limit: XMLElement.depthLimit)
                 }
@@ -125,9 +125,16 @@ struct XMLReader {
             if isEmpty || self.take(">") { break }
             let name = try self.readName()
             let value = try self.readValue()
+            let isDeclaration = name == "xmlns" || name.hasPrefix("xmlns:")
+            guard !isDeclaration || value.utf8.count <= XMLElement.maxNameBytes else {
+                throw .nameTooLong(limit: XMLElement.maxNameBytes)
+            }
+            guard attributes.count + spaces.count < XMLElement.maxAttributes else {
+                throw .tooManyAttributes(limit: XMLElement.maxAttributes)
+            }
             if name == "xmlns" {
                 spaces[""] = value
-            } else if name.hasPrefix("xmlns:") {
+            } else if isDeclaration {
                 // A prefix can't be undeclared (Namespaces in XML 1.0 §5).
                 guard !value.isEmpty else { throw self.malformed }
                 spaces[String(name.dropFirst(6))] = value
@@ -173,6 +180,9 @@ struct XMLReader {
     private mutating func readName() throws(XMLElement.Fault) -> String {
         let start = self.position
         while let byte = self.next, Self.isOfName(byte) { self.position += 1 }
+        guard self.position - start <= XMLElement.maxNameBytes else {
+            throw .nameTooLong(limit: XMLElement.maxNameBytes)
+        }
         guard let first = self.bytes[start..<self.position].first,
             !(UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first), first != UInt8(ascii: "-"),
             first != UInt8(ascii: "."), first != UInt8(ascii: ":")

@@ -134,9 +134,12 @@ struct FilesRequest {
         guard let conditions = Conditions(self.exchange.head.fields) else {
             throw .invalid("If-Match", "The condition is malformed")
         }
+        guard conditions.unmodifiedSince == nil || conditions.match != nil else {
+            throw .invalid("If-Unmodified-Since", "Writes take If-Match instead of a date")
+        }
         if conditions.noneMatch != nil {
-            guard conditions.noneMatch == .any else {
-                throw .invalid("If-None-Match", "Writes take only If-None-Match: *")
+            guard conditions.noneMatch == .any, conditions.match == nil else {
+                throw .invalid("If-None-Match", "Writes take only If-None-Match: *, by itself")
             }
             return .absent
         }
@@ -147,8 +150,8 @@ struct FilesRequest {
             guard tags.count == 1 else {
                 throw .invalid("If-Match", "Writes take one entity tag, as the server returned it")
             }
-            // A tag that this server never made is that of no revision.
-            return .revision(FileTag.revision(tags[0]) ?? VersionID(rawValue: 0))
+            // A tag that this server never made is that of no change.
+            return .change(FileTag.change(tags[0]) ?? VersionID(rawValue: 0))
         }
     }
 
@@ -172,6 +175,8 @@ struct FilesRequest {
     // MARK: The body
 
     private static let documentLimitBytes = 64 << 10
+    /// Enough for 10,000 chunks with a dozen members each.
+    private static let maxDocumentValues = 1 << 17
 
     func document(
         limitBytes: Int = FilesRequest.documentLimitBytes
@@ -193,7 +198,8 @@ struct FilesRequest {
             if next.isEmpty { break }
             bytes += next
         }
-        guard let value = JSONValue(bytes), value.names != nil else {
+        guard let value = JSONValue(bytes, maxValues: Self.maxDocumentValues), value.names != nil
+        else {
             throw .invalid("body", "The body must be a JSON object")
         }
         return FilesDocument(value)
@@ -274,6 +280,13 @@ struct FilesDocument {
     }
 
     func has(_ name: String) -> Bool { self.value[name] != nil }
+
+    /// Rejects all other members. A request that grants access calls this, so that a misspelled or
+    /// unsupported restriction isn't silently dropped.
+    func allow(only names: [String]) throws(Problem) {
+        guard let unknown = self.value.names?.first(where: { !names.contains($0) }) else { return }
+        throw .invalid(unknown, "Unknown member. Supported: \(names.joined(separator: ", "))")
+    }
 
     /// A number, or a text with its digits. Nil where there is no such member, or it is null.
     func number(_ name: String) throws(Problem) -> UInt64? {

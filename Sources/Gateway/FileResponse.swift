@@ -49,7 +49,8 @@ package enum FileResponse {
 
 extension Item {
     /// The entity tag of a file or folder: its number and its last change, which never come back together.
-    package var tag: String { "\(self.number)-\(self.revision)" }
+    /// A folder's ETag changes with everything below it.
+    package var tag: String { "\(self.number)-\(self.change)" }
 
     /// When a file was last modified on its device, if that is known, or when it was stored.
     package var modified: Timestamp {

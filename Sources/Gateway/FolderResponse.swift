@@ -22,7 +22,8 @@ package enum FolderResponse {
         guard let archive = prepared else {
             throw Refusal(
                 .ofProtocol, status: .conflict,
-                "The folder has more than \(ZipDownload.mostFiles) files. Ask for it as a tar archive"
+                "The folder has more than \(ZipDownload.mostFiles) files, or very long paths. "
+                    + "Ask for it as a tar archive"
             )
         }
         let size = archive.sizeBytes

@@ -1,5 +1,8 @@
 /// The bounds of what a peer can make us hold before it has said anything.
 package struct HeadLimits: Equatable, Sendable {
+    /// A domain name (RFC 1035 §2.3.4) and a port; over it: 400. Responses repeat it in every URL.
+    static let maxHostBytes = 255 + 6
+
     /// The request or status line with its CRLF; over it: 414.
     package var startLineBytes: Int
     /// The whole head with its empty line; over it: 431. At most 65,535.

@@ -109,6 +109,9 @@ package struct RequestParser: Sendable {
             framing = BodyFraming(length: facts.contentLength ?? 0)
         }
         if facts.host == nil, line.minorVersion >= 1 { return .refused(.missingHost) }
+        if (line.authority ?? facts.host)?.count ?? 0 > HeadLimits.maxHostBytes {
+            return .refused(.malformedHost)
+        }
         if let host = facts.host, let authority = line.authority,
             !bytes[host].elementsEqual(
                 bytes[authority], by: { ByteClass.lowered($0) == ByteClass.lowered($1) })

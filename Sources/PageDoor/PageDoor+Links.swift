@@ -14,6 +14,8 @@ import Primitives
 /// A request by a link counts as one of the person who made it, for the item of the link and everything below it.
 extension PageDoor {
     private static let childrenPerPage = 1_000
+    /// The response to an upload form lists every file.
+    private static let maxFilesPerForm = 10_000
     private static let formLimitBytes: UInt64 = 8 << 10
 
     func respond(toLink exchange: DoorExchange) async throws(Refusal) {
@@ -268,6 +270,9 @@ extension PageDoor {
                 // A form without a chosen file has one without a name.
                 guard let name = text.split(whereSeparator: { $0 == "/" || $0 == "\\" }).last else {
                     continue
+                }
+                guard names.count < Self.maxFilesPerForm else {
+                    throw .malformed("Send at most \(Self.maxFilesPerForm) files at once")
                 }
                 refusal = await self.store(files, named: String(name), opened, exchange)
                 names.append(String(name))

@@ -49,6 +49,22 @@ import Testing
         }
     }
 
+    @Test func `names, namespaces, attributes and text nodes are bounded`() throws {
+        let long = String(repeating: "n", count: XMLElement.maxNameBytes + 1)
+        for document in ["<\(long)/>", "<a xmlns='\(long)'/>", "<a xmlns:b='\(long)'/>"] {
+            #expect(throws: XMLElement.Fault.nameTooLong(limit: XMLElement.maxNameBytes)) {
+                try Self.read(document)
+            }
+        }
+        for prefix in ["a", "xmlns:a"] {
+            let attributes = (0...XMLElement.maxAttributes).map { "\(prefix)\($0)='x'" }
+            #expect(throws: XMLElement.Fault.tooManyAttributes(limit: XMLElement.maxAttributes)) {
+                try Self.read("<a \(attributes.joined(separator: " "))/>")
+            }
+        }
+        #expect(try Self.read("<a>x<!---->y<![CDATA[z]]></a>").contents == [.text("xyz")])
+    }
+
     @Test func `what is written is read back`() throws {
         var xml = XMLWriter()
         xml.element("Root", namespace: "urn:x", attributes: "a=\"1\"") { xml in

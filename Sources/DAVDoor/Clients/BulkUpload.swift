@@ -11,6 +11,10 @@ import Primitives
 struct BulkUpload {
     /// Files that are stored at the same time.
     private static let together = 16
+    /// Files are stored as soon as they add up to this size.
+    private static let maxBatchBytes = 4 << 20
+    /// The response has a line for each file. Clients send 100.
+    private static let maxFiles = 1_000
     private static let pieceBytes = 256 << 10
 
     private let request: DAVRequest
@@ -57,10 +61,15 @@ struct BulkUpload {
                 guard let path = part.fields["x-file-path"] else {
                     throw .malformed("Each file needs the field X-File-Path")
                 }
+                guard answers.count + batch.count < Self.maxFiles else {
+                    throw DAVProblem(
+                        .contentTooLarge, "Send at most \(Self.maxFiles) files at once")
+                }
                 do throws(DAVProblem) { batch.append(try await self.file(part, at: path)) } catch {
                     answers.append(.init(path, Self.describe(error)))
                 }
-                if batch.count == Self.together {
+                let batchBytes = batch.reduce(0) { $0 + $1.bytes.count }
+                if batch.count == Self.together || batchBytes >= Self.maxBatchBytes {
                     answers += await self.store(batch)
                     batch = []
                 }

@@ -12,7 +12,7 @@ struct ClientForm {
     private var values: [String: String] = [:]
 
     init(_ exchange: DoorExchange) async throws(DAVProblem) {
-        if let query = exchange.head.query { self.read(query) }
+        if let query = exchange.head.query { try self.read(query) }
         let body = ExchangeBody(exchange, limitBytes: UInt64(Self.limitBytes))
         var bytes: [UInt8] = []
         while true {
@@ -23,8 +23,12 @@ struct ClientForm {
             if next.isEmpty { break }
             bytes += next
         }
-        guard exchange.head.fields.text("content-type")?.contains("json") == true else {
-            self.read(bytes[...])
+        let type = exchange.head.fields.text("content-type")?.lowercased() ?? ""
+        guard bytes.isEmpty || !type.hasPrefix("multipart/") else {
+            throw DAVProblem(.unsupportedMediaType, "The body must be a URL-encoded form or JSON")
+        }
+        guard type.contains("json") else {
+            try self.read(bytes[...])
             return
         }
         guard let document = JSONValue(bytes) else { throw .malformed("The body is no JSON") }
@@ -33,16 +37,19 @@ struct ClientForm {
             case .text(let text), .number(let text): self.values[name] = text
             case .bool(let flag): self.values[name] = "\(flag)"
             case .null: self.values[name] = ""
-            case .array, .object, nil: continue
+            case .array, .object, nil:
+                self.values[name] = String(decoding: document[name]?.bytes ?? [], as: UTF8.self)
             }
         }
     }
 
-    private mutating func read(_ text: ArraySlice<UInt8>) {
+    private mutating func read(_ text: ArraySlice<UInt8>) throws(DAVProblem) {
         // Forms write a space as a plus.
         let plain = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         for parameter in QueryParameter.split(plain[...]) {
-            guard let value = PercentCoding.decode(parameter.value ?? []) else { continue }
+            guard let value = PercentCoding.decode(parameter.value ?? []) else {
+                throw .malformed("A parameter isn't percent-encoded")
+            }
             self.values[String(decoding: parameter.name, as: UTF8.self)] = String(
                 decoding: value, as: UTF8.self)
         }

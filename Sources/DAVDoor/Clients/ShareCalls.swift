@@ -13,7 +13,8 @@ struct ShareCalls {
 
     static let capabilities: JSONValue = [
         "api_enabled": true, "resharing": true, "group_sharing": true,
-        "default_permissions": .integer(Permissions.editor),
+        "default_permissions": .integer(SharePermissions.editor),
+        "user": ["expire_date": ["enabled": false]],
         "public": [
             "enabled": true, "upload": true, "multiple_links": true,
             "password": ["enforced": false], "expire_date": ["enabled": false],
@@ -22,30 +23,6 @@ struct ShareCalls {
 
     /// What clients read instead of a password.
     private static let hiddenPassword = "***redacted***"
-
-    /// What `permissions` is made of.
-    enum Permissions {
-        static let read: UInt64 = 1
-        static let create: UInt64 = 4
-        static let editor: UInt64 = 1 | 2 | 4 | 8
-        static let manager: UInt64 = 31
-
-        static func of(_ role: DriveRole) -> UInt64 {
-            switch role {
-            case .viewer: self.read
-            case .uploader: self.create
-            case .editor: self.editor
-            case .manager: self.manager
-            }
-        }
-
-        /// Clients ask for all permissions unless the person chooses. That makes nobody a manager, who could share and
-        /// delete for good.
-        static func role(_ permissions: UInt64) -> DriveRole {
-            guard permissions & self.read != 0 else { return .uploader }
-            return permissions & (self.editor & ~self.read) == 0 ? .viewer : .editor
-        }
-    }
 
     private enum Kind: UInt64 {
         case person = 0
@@ -179,33 +156,31 @@ struct ShareCalls {
             throw .malformed("Files are shared with people and teams, and by links")
         }
         let (place, drive) = try await self.place(path)
-        let asked = form["permissions"].flatMap { UInt64($0) }
+        let role = try SharePermissions.role(in: form, on: place.item, isLink: kind == .link)
         guard kind == .link else {
             let name = form["shareWith"].flatMap { PersonName($0) }
             guard let name, try await self.isKnown(name, kind) else {
                 throw DAVProblem(.notFound, "There is nobody of this name")
             }
-            try await self.set(
-                Permissions.role(asked ?? Permissions.editor), for: name, on: place, in: drive)
+            try await self.set(role ?? .editor, for: name, on: place, in: drive)
             let shares = try await self.shares(of: place, in: drive)
             for case .grant(let grant, _) in shares where grant.recipient == name {
                 return self.describe(.grant(grant, drive))
             }
             throw DAVProblem(.notFound, "The share has just ended")
         }
-        return try await self.createLink(to: place, in: drive, asked, form)
+        return try await self.createLink(to: place, in: drive, as: role ?? .viewer, form)
     }
 
     private func createLink(
-        to place: LocatedItem, in drive: BucketName, _ permissions: UInt64?, _ form: ClientForm
+        to place: LocatedItem, in drive: BucketName, as role: DriveRole, _ form: ClientForm
     ) async throws(DAVProblem) -> JSONValue {
         var link = DriveAccess.NewLink(
             to: ItemPath(from: place.item.number), in: drive, by: self.request.subject)
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
             bytes: CatalogLimits.personLabelBytes)
         link.password = form["password"]
-        link.terms.role = Permissions.role(permissions ?? Permissions.read)
-        if form["publicUpload"] == "true", permissions == nil { link.terms.role = .editor }
+        link.terms.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
         let wanted = link
         let secret = try await self.solve { drives, _, deadline throws(DriveFault) in
@@ -238,11 +213,9 @@ struct ShareCalls {
             return try await self.change(link, to: place, form)
         }
         guard case .grant(let grant, let drive) = share else { throw .notFound }
-        guard let permissions = form["permissions"].flatMap({ UInt64($0) }) else {
-            return self.describe(share)
-        }
-        try await self.set(
-            Permissions.role(permissions), for: grant.recipient, on: grant.place, in: drive)
+        guard let role = try SharePermissions.role(in: form, on: grant.place.item, isLink: false)
+        else { return self.describe(share) }
+        try await self.set(role, for: grant.recipient, on: grant.place, in: drive)
         let shares = try await self.shares(of: grant.place, in: drive)
         return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
     }
@@ -255,11 +228,7 @@ struct ShareCalls {
         if form.has("label") {
             changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.personLabelBytes)
         }
-        if let permissions = form["permissions"].flatMap({ UInt64($0) }) {
-            changes.role = Permissions.role(permissions)
-        } else if let upload = form["publicUpload"] {
-            changes.role = upload == "true" ? .editor : .viewer
-        }
+        changes.role = try SharePermissions.role(in: form, on: place.item, isLink: true)
         if form.has("expireDate") {
             changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(form))
         }
@@ -369,7 +338,7 @@ extension ShareCalls {
                 .init("share_type", .integer((isTeam ? Kind.team : .person).rawValue)),
                 .init("share_with", .text(grant.recipient.text)),
                 .init("share_with_displayname", .text(grant.recipient.text)),
-                .init("permissions", .integer(Permissions.of(grant.grant.role))),
+                .init("permissions", .integer(SharePermissions.of(grant.grant.role))),
                 .init("stime", .integer(grant.grant.granted.milliseconds / 1_000)),
                 .init("uid_owner", .text(grant.grant.grantedBy.text)),
                 .init("displayname_owner", .text(grant.grant.grantedBy.text)),
@@ -384,7 +353,7 @@ extension ShareCalls {
                 .init("share_with", link.password == nil ? .null : .text(Self.hiddenPassword)),
                 .init("share_with_displayname", .text(link.label)),
                 .init("password", link.password == nil ? .null : .text(Self.hiddenPassword)),
-                .init("permissions", .integer(Permissions.of(link.terms.role))),
+                .init("permissions", .integer(SharePermissions.of(link.terms.role))),
                 .init("stime", .integer(link.created.milliseconds / 1_000)),
                 .init("uid_owner", .text(link.maker.text)),
                 .init("displayname_owner", .text(link.maker.text)),
@@ -414,7 +383,7 @@ extension ShareCalls {
                 .init("share_type", .integer((isTeam ? Kind.team : .person).rawValue)),
                 .init("share_with", .text(self.request.person.text)),
                 .init("share_with_displayname", .text(self.request.person.text)),
-                .init("permissions", .integer(Permissions.of(place.role))),
+                .init("permissions", .integer(SharePermissions.of(place.role))),
                 .init("stime", .integer(place.item.created.milliseconds / 1_000)),
                 .init("uid_owner", .text(place.owner.text)),
                 .init("displayname_owner", .text(place.owner.text)), .init("expiration", .null),

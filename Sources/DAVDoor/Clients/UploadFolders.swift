@@ -106,8 +106,7 @@ struct UploadFolders {
             ]
             answer.add("\(href)/\(chunk.name)", [(.ok, properties)])
         }
-        answer.end()
-        await self.request.respond(.multiStatus, body: answer.text)
+        try await self.request.respond(answer)
     }
 
     private func cancel(_ folder: Folder) async throws(DAVProblem) {

@@ -43,8 +43,7 @@ enum CollectingFolders {
         } else {
             self.describe(share, at: path.base + "/", wanted, in: &answer)
         }
-        answer.end()
-        await request.respond(.multiStatus, body: answer.text)
+        try await request.respond(answer)
         return true
     }
 

@@ -32,8 +32,7 @@ enum DriveList {
                 }
             }
         }
-        answer.end()
-        await request.respond(.multiStatus, body: answer.text)
+        try await request.respond(answer)
     }
 
     private struct Listed {

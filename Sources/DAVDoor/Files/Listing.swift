@@ -7,6 +7,11 @@ import Primitives
 /// Describes an item and, if they are wanted, the items in it, with a question for each page.
 struct Listing {
     private static let pageItems = 1_000
+    /// A listing fails if the folder changes meanwhile and has more items than this, or if more
+    /// than `pageItems` were renamed past the listing. Clients then try again.
+    private static let maxRememberedItems = 1_000_000
+    /// The most locks that are shown for one item.
+    private static let maxLocks = 16
 
     let drive: BucketName
     let folder: ItemPath
@@ -46,16 +51,6 @@ struct Listing {
         self.device = request.device(in: drive)
     }
 
-    /// The next part of the document; nil at the end.
-    mutating func next() async throws(DAVProblem) -> ArraySlice<UInt8>? {
-        guard !self.isAtEnd else { return nil }
-        let isFirst = self.after == nil
-        var answer = MultiStatus(isBeginning: isFirst)
-        try await self.add(to: &answer)
-        if self.isAtEnd { answer.end() }
-        return Array(answer.text.utf8)[...]
-    }
-
     /// Adds the next page.
     mutating func add(to answer: inout MultiStatus) async throws(DAVProblem) {
         let isFirst = self.after == nil
@@ -77,7 +72,9 @@ struct Listing {
         self.isAtEnd = !hasMore
         if hasMore, self.begun == nil { self.begun = place.item.change }
         guard let begun else { return }
-        self.listed.formUnion(children.map(\.number))
+        if self.listed.count < Self.maxRememberedItems {
+            self.listed.formUnion(children.map(\.number))
+        }
         if self.isAtEnd, begun != place.item.change {
             for item in try await self.missed(since: begun, in: place) {
                 self.describe(item, in: place, at: self.path(of: item, named: item.name), &answer)
@@ -86,7 +83,7 @@ struct Listing {
     }
 
     /// What got an earlier name while the pages were read. A client would delete its copy of what is missing.
-    private func missed(
+    private mutating func missed(
         since change: VersionID, in place: LocatedItem
     ) async throws(DAVProblem) -> [Item] {
         var missed: [Item] = []
@@ -95,15 +92,18 @@ struct Listing {
             let query = ItemChangesQuery(
                 below: self.folder, since: change, in: self.drive, for: self.request.subject,
                 start: start)
+            let request = self.request
             let changes = try await solving { () throws(DriveFault) in
-                try await self.request.drives.ask(query, deadline: self.request.deadline)
+                try await request.drives.ask(query, deadline: request.deadline)
             }
-            guard changes.isComplete else {
-                throw DAVProblem(Refusal(.unavailable, cause: "the folder's changes are forgotten"))
+            guard changes.isComplete, missed.count <= Self.pageItems,
+                self.listed.count < Self.maxRememberedItems
+            else {
+                throw DAVProblem(Refusal(.unavailable, cause: "the folder changed too much"))
             }
             for case .item(let item) in changes.entries
             where item.folder == place.item.number && item.isPresent
-                && !self.listed.contains(item.number)
+                && self.listed.insert(item.number).inserted
             { missed.append(item) }
             start = changes.next
         } while !start.isEmpty
@@ -185,7 +185,7 @@ struct Listing {
         let nameCount = self.folder.names.count + (isSelf ? 0 : 1)
         let locks = self.request.locks.with { (table, now) -> [ActiveLock] in
             guard !table.isEmpty else { return [] }
-            return table.locks(on: lineage, in: self.drive, at: now).map {
+            return table.locks(on: lineage, in: self.drive, at: now).prefix(Self.maxLocks).map {
                 ActiveLock($0, seenAt: href, nameCount: nameCount, lineage: lineage, now: now)
             }
         }

@@ -17,6 +17,24 @@ enum PropertyOperations {
         case all(and: [XMLName])
         case names
 
+        /// The most XML that the requested names may add to each item. Phones ask for about 3 KB.
+        private static let maxNamesBytes = 16 << 10
+
+        /// The distinct names of the properties in an element.
+        ///
+        /// - Throws: Status 413 if they exceed `maxNamesBytes`.
+        static func propertyNames(in element: XMLElement?) throws(DAVProblem) -> [XMLName] {
+            var seen: Set<XMLName> = []
+            let names = (element?.children ?? []).map(\.fullName).filter {
+                seen.insert($0).inserted
+            }
+            let sizeBytes = names.reduce(0) { $0 + MultiStatus.element($1, "").utf8.count }
+            guard sizeBytes <= self.maxNamesBytes else {
+                throw DAVProblem(.contentTooLarge, "The request names too many properties")
+            }
+            return names
+        }
+
         init(_ document: XMLElement?) throws(DAVProblem) {
             guard let document else {
                 self = .all(and: [])
@@ -26,9 +44,9 @@ enum PropertyOperations {
                 throw .malformed("The body must be a propfind")
             }
             if let names = document.first(.dav("prop")) {
-                self = .named(names.children.map(\.fullName))
+                self = .named(try Self.propertyNames(in: names))
             } else if document.first(.dav("allprop")) != nil {
-                self = .all(and: document.first(.dav("include"))?.children.map(\.fullName) ?? [])
+                self = .all(and: try Self.propertyNames(in: document.first(.dav("include"))))
             } else if document.first(.dav("propname")) != nil {
                 self = .names
             } else {
@@ -41,19 +59,20 @@ enum PropertyOperations {
             _ values: [(name: XMLName, value: String)], at href: String,
             in answer: inout MultiStatus
         ) {
-            let all = values.map { MultiStatus.element($0.name, $0.value) }
+            answer.add(href, self.groups(of: values))
+        }
+
+        private func groups(of values: [(name: XMLName, value: String)]) -> MultiStatus.Groups {
             switch self {
             case .named(let names):
                 let known = values.filter { names.contains($0.name) }
                 let missing = names.filter { name in !values.contains { $0.name == name } }
-                answer.add(
-                    href,
-                    [
-                        (.ok, known.map { MultiStatus.element($0.name, $0.value) }),
-                        (.notFound, missing.map { MultiStatus.element($0, "") }),
-                    ])
-            case .all: answer.add(href, [(.ok, all)])
-            case .names: answer.add(href, [(.ok, values.map { MultiStatus.element($0.name, "") })])
+                return [
+                    (.ok, known.map { MultiStatus.element($0.name, $0.value) }),
+                    (.notFound, missing.map { MultiStatus.element($0, "") }),
+                ]
+            case .all: return [(.ok, values.map { MultiStatus.element($0.name, $0.value) })]
+            case .names: return [(.ok, values.map { MultiStatus.element($0.name, "") })]
             }
         }
 
@@ -100,38 +119,17 @@ enum PropertyOperations {
         if path.isMount { listing.displayName = path.mount?.name.description }
         if path.isTreeRoot { listing.mounts = try await FoundMounts(request) }
         if wanted.needsRoom { listing.roomBytes = try await self.room(in: drive, request) }
-        let first: ArraySlice<UInt8>
-        do throws(DAVProblem) { first = try await listing.next() ?? [] } catch {
+        var answer = MultiStatus()
+        do throws(DAVProblem) { try await listing.add(to: &answer) } catch {
             guard error.status == .notFound else { throw error }
             if try await CollectingFolders.answer(request, path, wanted) { return }
             if depth == .children { try await request.checkFolder(ofMissing: item, in: drive) }
             throw error
         }
-        guard !listing.isAtEnd else {
-            var fields = request.exchange.makeFields()
-            fields.addChecked("Content-Type", MultiStatus.contentType)
-            return await request.exchange.respond(.multiStatus, fields, body: Array(first))
-        }
-        try await self.stream(first, listing, request)
-    }
-
-    /// Sends the pages of a long folder while the next are read.
-    private static func stream(
-        _ first: ArraySlice<UInt8>, _ listing: Listing, _ request: DAVRequest
-    ) async throws(DAVProblem) {
-        var listing = listing
-        var first: ArraySlice<UInt8>? = first
-        var fields = request.exchange.makeFields()
-        fields.addChecked("Content-Type", MultiStatus.contentType)
-        let begun = fields
-        try await solving { () throws(Refusal) in
-            try await request.exchange.stream(.multiStatus, begun, lengthBytes: nil) {
-                () async throws(Refusal) -> ArraySlice<UInt8>? in
-                if let bytes = first.take() { return bytes }
-                do throws(DAVProblem) { return try await listing.next() } catch {
-                    throw error.refusal
-                }
-            }
+        try await request.respond(answer) { (answer) async throws(DAVProblem) in
+            guard !listing.isAtEnd else { return false }
+            try await listing.add(to: &answer)
+            return true
         }
     }
 
@@ -155,6 +153,10 @@ enum PropertyOperations {
     static func describe(
         _ view: ItemView, at href: String, _ wanted: Wanted, in answer: inout MultiStatus
     ) {
+        answer.add(href, self.groups(of: view, wanted))
+    }
+
+    private static func groups(of view: ItemView, _ wanted: Wanted) -> MultiStatus.Groups {
         let dead = DeadProperties(of: view.item)
         var found: [String] = []
         var missing: [String] = []
@@ -183,7 +185,7 @@ enum PropertyOperations {
                 .map { MultiStatus.element($0, "") }
             found += dead.all.map { MultiStatus.element($0.fullName, "") }
         }
-        answer.add(href, [(.ok, found), (.notFound, missing)])
+        return [(.ok, found), (.notFound, missing)]
     }
 
     // MARK: Changing
@@ -233,8 +235,7 @@ enum PropertyOperations {
                     patches.filter { !isRefused($0) }.map { MultiStatus.element($0.name, "") }
                 ),
             ])
-        answer.end()
-        await request.respond(.multiStatus, body: answer.text)
+        try await request.respond(answer)
     }
 
     /// What clients can say of an item.

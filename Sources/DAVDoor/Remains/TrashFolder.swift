@@ -59,35 +59,30 @@ struct TrashFolder {
         var answer = MultiStatus()
         let top = self.path.base + "/trash/"
         wanted.describe([(.dav("resourcetype"), "<d:collection/>")], at: top, in: &answer)
-        if try self.request.depth(else: .children) != .item {
-            let mounts = try await FoundMounts(self.request).present
-            for (item, drive) in try await self.deleted(mounts) {
+        guard try self.request.depth(else: .children) != .item else {
+            return try await self.request.respond(answer)
+        }
+        let mounts = try await FoundMounts(self.request).present
+        let shared = Set(mounts.map(\.mount.item.drive)).sorted { $0.text < $1.text }
+        var drives = ([self.request.person.drive] + shared)[...]
+        var after: TrashPlace?
+        var count = 0
+        try await self.request.respond(answer) { (answer) async throws(DAVProblem) in
+            guard let drive = drives.first else { return false }
+            let query = TrashQuery(of: drive, for: self.request.subject, after: after)
+            let page = try await solving { () throws(DriveFault) in
+                try await self.request.drives.ask(query, deadline: self.request.exchange.deadline)
+            }
+            for item in page.items {
                 self.describe(item, in: drive, mounts, at: top, wanted, &answer)
             }
+            count += page.items.count
+            after = page.next
+            if after == nil || count >= Self.mostItems {
+                (drives, after, count) = (drives.dropFirst(), nil, 0)
+            }
+            return true
         }
-        answer.end()
-        await self.request.respond(.multiStatus, body: answer.text)
-    }
-
-    private func deleted(
-        _ mounts: [FoundMount]
-    ) async throws(DAVProblem) -> [(LocatedItem, BucketName)] {
-        var deleted: [(LocatedItem, BucketName)] = []
-        let own = self.request.person.drive
-        for drive in [own] + Set(mounts.map(\.mount.item.drive)).sorted(by: { $0.text < $1.text }) {
-            var after: TrashPlace?
-            var count = 0
-            repeat {
-                let query = TrashQuery(of: drive, for: self.request.subject, after: after)
-                let page = try await solving { () throws(DriveFault) in
-                    try await self.request.drives.ask(query, deadline: self.request.deadline)
-                }
-                deleted += page.items.map { ($0, drive) }
-                count += page.items.count
-                after = page.next
-            } while after != nil && count < Self.mostItems
-        }
-        return deleted
     }
 
     private func describe(
@@ -123,9 +118,10 @@ struct TrashFolder {
         let below = names.dropFirst(2).compactMap { ItemName($0) }
         let href = self.path.base + DAVPath.escaped(names)
         let (subject, deadline) = (self.request.subject, self.request.deadline)
-        var answer = MultiStatus()
         var after: [UInt8]?
-        repeat {
+        var hasMore = true
+        try await self.request.respond(MultiStatus()) { (answer) async throws(DAVProblem) in
+            guard hasMore else { return false }
             let query = ChildrenQuery(
                 of: ItemPath(from: item.number, below), in: item.drive, for: subject, after: after)
             let page = try await solving { () throws(DriveFault) in
@@ -146,10 +142,9 @@ struct TrashFolder {
                     Self.usualValues(child, id) + [(name, child.name.description.escapedForXML)],
                     at: place + (child.isFolder ? "/" : ""), in: &answer)
             }
-            after = page.hasMore ? page.children.last?.name.key : nil
-        } while after != nil
-        answer.end()
-        await self.request.respond(.multiStatus, body: answer.text)
+            (after, hasMore) = (page.children.last?.name.key, page.hasMore)
+            return true
+        }
     }
 
     private static func usualValues(_ item: Item, _ id: SyncID) -> [(XMLName, String)] {

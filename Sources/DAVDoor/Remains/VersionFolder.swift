@@ -56,8 +56,7 @@ struct VersionFolder {
                     (XMLName(XMLName.ownCloud, "size"), "\(head.size)"),
                 ], at: top + "\(head.version.rawValue)", in: &answer)
         }
-        answer.end()
-        await self.request.respond(.multiStatus, body: answer.text)
+        try await self.request.respond(answer)
     }
 
     private func get(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {

@@ -111,6 +111,16 @@ package indirect enum SearchCondition: Equatable {
         return ISOTime.nanoseconds(of: literal).map { $0 / 1_000_000_000 }
     }
 
+    /// The work of checking one file: 32 for each condition, plus the bytes of its literal.
+    var cost: Int {
+        switch self {
+        case .all(let parts), .any(let parts): parts.reduce(32) { $0 + $1.cost }
+        case .not(let part): 32 + part.cost
+        case .isFolder: 32
+        case .compares(_, _, let literal): 32 + literal.utf8.count
+        }
+    }
+
     // MARK: Short ways
 
     /// The part of a name without which the condition can't hold; empty if there is none.

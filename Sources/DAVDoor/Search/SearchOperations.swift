@@ -9,6 +9,8 @@ import Primitives
 enum SearchOperations {
     static let method = Method("SEARCH")
     private static let mostFiles = 5_000
+    /// See `SearchCondition.cost`. A gallery's search costs about 300.
+    private static let maxConditionCost = 4_096
     /// In a list that a person reads.
     private static let mostEntries = 100
 
@@ -19,6 +21,9 @@ enum SearchOperations {
             let properties = search.first("select")?.first("prop"),
             let condition = search.first("where")?.children.first.flatMap(SearchCondition.init)
         else { throw .malformed("The body must be a basicsearch with conditions that are known") }
+        guard condition.cost <= Self.maxConditionCost else {
+            throw DAVProblem(.contentTooLarge, "The search has too many or too long conditions")
+        }
         let order = search.first("orderby")?.first("order")?.first("prop")?.children.first?.name
         let limit = (search.first("limit")?.first("nresults")?.text).flatMap { Int($0) }
         let wish = TreeSearch.Wish(
@@ -49,9 +54,7 @@ enum SearchOperations {
         guard let document, document.name == "filter-files",
             document.first("filter-rules")?.first("favorite")?.text == "1"
         else {
-            var answer = MultiStatus()
-            answer.end()
-            return await request.respond(.multiStatus, body: answer.text)
+            return try await request.respond(MultiStatus())
         }
         let wish = TreeSearch.Wish(
             condition: .compares(.equal, property: "favorite", with: "1"), limit: self.mostFiles)
@@ -62,7 +65,8 @@ enum SearchOperations {
         _ request: DAVRequest, _ wish: TreeSearch.Wish, below top: DAVPath,
         _ properties: XMLElement?
     ) async throws(DAVProblem) {
-        let wanted = PropertyOperations.Wanted.named(properties?.children.map(\.fullName) ?? [])
+        let wanted = PropertyOperations.Wanted.named(
+            try PropertyOperations.Wanted.propertyNames(in: properties))
         let base = DAVPath.treePrefix(of: request.person)
         var answer = MultiStatus()
         for found in try await TreeSearch(request).find(wish, below: top) {
@@ -75,8 +79,7 @@ enum SearchOperations {
             PropertyOperations.describe(
                 view, at: item.isFolder ? path + "/" : path, wanted, in: &answer)
         }
-        answer.end()
-        await request.respond(.multiStatus, body: answer.text)
+        try await request.respond(answer)
     }
 
     // MARK: The search field of phones

@@ -13,6 +13,9 @@ struct TreeSearch {
         let mount: MountedItem?
         /// From the top folder on.
         let names: [ItemName]
+
+        /// Approximately the memory of the path: each name has two arrays.
+        fileprivate var pathBytes: Int { self.names.reduce(0) { $0 + 96 + 2 * $1.utf8.count } }
     }
 
     /// What is searched for, and how much of it.
@@ -129,8 +132,12 @@ struct TreeSearch {
 
 /// Keeps no more than a client wants.
 private struct Chosen {
+    /// The most memory for the paths of the results. Results beyond it are left out.
+    private static let maxPathBytes = 8 << 20
+
     let wish: TreeSearch.Wish
     private var found: [TreeSearch.Found] = []
+    private var pathBytes = 0
 
     init(_ wish: TreeSearch.Wish) { self.wish = wish }
 
@@ -139,13 +146,22 @@ private struct Chosen {
 
     mutating func add(_ found: [TreeSearch.Found]) {
         self.found += found
-        if self.found.count > 2 * self.wish.limit { self.found = self.all }
+        self.pathBytes += found.reduce(0) { $0 + $1.pathBytes }
+        guard self.found.count > 2 * self.wish.limit || self.pathBytes > 2 * Self.maxPathBytes
+        else { return }
+        self.found = self.all
+        self.pathBytes = self.found.reduce(0) { $0 + $1.pathBytes }
     }
 
     var all: [TreeSearch.Found] {
         let sorted =
             self.wish.isLatestFirst
             ? self.found.sorted { $0.place.item.modified > $1.place.item.modified } : self.found
-        return Array(sorted.prefix(self.wish.limit))
+        var pathBytes = 0
+        return Array(
+            sorted.prefix(self.wish.limit).prefix {
+                pathBytes += $0.pathBytes
+                return pathBytes <= Self.maxPathBytes
+            })
     }
 }

@@ -16,9 +16,13 @@ struct FolderWalk {
 
     private struct Place {
         let folder: ItemNumber
-        /// With a slash at the end, unless it is empty.
-        let path: String
+        /// The path of the folder above. Siblings share its storage while they wait.
+        let parent: String
+        let name: String
         var after: [UInt8]?
+
+        /// With a slash at the end, unless it is empty.
+        var path: String { self.name.isEmpty ? "" : self.parent + self.name + "/" }
     }
 
     private let drives: DriveAccess
@@ -39,7 +43,7 @@ struct FolderWalk {
         self.drive = drive
         self.subject = subject
         self.top = top.map { Entry(path: name, item: $0, object: nil) }
-        self.places = [Place(folder: folder, path: name.isEmpty ? "" : name + "/")]
+        self.places = [Place(folder: folder, parent: "", name: name)]
     }
 
     /// The next entries; none at the end. Throws if a folder is gone, or the right to see it: the rest is not everything.
@@ -52,13 +56,18 @@ struct FolderWalk {
                 deadline: deadline)
             if page.hasMore, let last = page.files.last {
                 self.places.append(
-                    Place(folder: place.folder, path: place.path, after: last.item.name.key))
+                    Place(
+                        folder: place.folder, parent: place.parent, name: place.name,
+                        after: last.item.name.key))
             }
+            let path = place.path
             let entries = page.files.map {
-                Entry(path: place.path + $0.item.name.description, item: $0.item, object: $0.object)
+                Entry(path: path + $0.item.name.description, item: $0.item, object: $0.object)
             }
             for entry in entries.reversed() where entry.item.isFolder {
-                self.places.append(Place(folder: entry.item.number, path: entry.path + "/"))
+                self.places.append(
+                    Place(
+                        folder: entry.item.number, parent: path, name: entry.item.name.description))
             }
             if !entries.isEmpty { return entries }
         }

@@ -9,6 +9,8 @@ import Primitives
 package final class ZipDownload {
     /// The list of files is kept in memory.
     package static let mostFiles = 200_000
+    /// The most bytes that the paths of all files may have together.
+    private static let maxPathBytes = 32 << 20
     private static let stepTimeout: Duration = .seconds(30)
 
     private let layout: ZipLayout
@@ -50,13 +52,15 @@ package final class ZipDownload {
 
     package var sizeBytes: UInt64 { self.layout.sizeBytes }
 
-    /// Lists everything that is in the folder. Nil if there are more than `mostFiles`.
+    /// Lists everything that is in the folder. Nil if there are more than `mostFiles`, or if
+    /// their paths exceed `maxPathBytes`.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
     ) async throws(DriveFault) -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
+        var pathBytes = 0
         let subject = LiveSubject(subject, drives)
         let files = SmallFiles(drives, drive, loop, for: subject)
         var walk = FolderWalk(
@@ -64,7 +68,9 @@ package final class ZipDownload {
         while true {
             let entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
             if entries.isEmpty { return ZipDownload(layout, sources, files) }
-            guard sources.count + entries.count <= Self.mostFiles else { return nil }
+            pathBytes += entries.reduce(0) { $0 + $1.path.utf8.count }
+            guard sources.count + entries.count <= Self.mostFiles, pathBytes <= Self.maxPathBytes
+            else { return nil }
             for entry in entries {
                 var header = ArchiveEntry(of: entry)
                 if entry.item.file?.details.isSymbolicLink == true {

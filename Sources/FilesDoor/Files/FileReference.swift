@@ -77,8 +77,8 @@ struct FileReference {
 }
 
 enum FileTag {
-    /// The revision in an entity tag that `Item.tag` made; nil for any other tag.
-    static func revision(_ tag: ETag) -> VersionID? {
+    /// The change number in an entity tag that `Item.tag` made; nil for any other tag.
+    static func change(_ tag: ETag) -> VersionID? {
         let words = tag.opaque.split(separator: "-")
         guard !tag.isWeak, words.count == 2 else { return nil }
         return UInt64(words[1], radix: 16).map(VersionID.init)

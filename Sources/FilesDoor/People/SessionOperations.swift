@@ -33,6 +33,7 @@ enum SessionOperations {
     /// `{"scope": {"role": "viewer", "folder": "ada:1k9x"}}`: the session can do no more than this.
     private static func scope(_ document: FilesDocument) throws(Problem) -> AccessScope? {
         guard let scope = try document.document("scope") else { return nil }
+        try scope.allow(only: ["role", "folder"])
         var item: DriveItem?
         if let id = try scope.text("folder") {
             let file = try FileReference(id: id, field: "scope.folder")

@@ -303,6 +303,7 @@ enum ReferenceOperations {
     static func share(_ request: FilesRequest) async throws(Problem) {
         let document = try await request.document()
         let file = try FileReference(id: try document.requiredText("file_id"), field: "file_id")
+        try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
         let role = try self.role(document)
         let subject = try request.subject
         for name in try await self.people(document, toShare: file, request) {

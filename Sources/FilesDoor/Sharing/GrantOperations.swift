@@ -54,6 +54,7 @@ enum GrantOperations {
         let file = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
         let document = try await request.document()
+        try document.allow(only: ["username", "role"])
         let recipient = try document.person("username")
         guard let role = try document.role("role") else {
             throw .invalid("role", "role is missing")

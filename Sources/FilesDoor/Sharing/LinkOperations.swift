@@ -8,6 +8,9 @@ import Primitives
 /// Links that open a file or folder to everybody who has them.
 enum LinkOperations {
     private static let longestLifetimeSeconds: UInt64 = 10 * 365 * 86_400
+    private static let settings = [
+        "label", "password", "lifetime_seconds", "role", "most_downloads",
+    ]
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
@@ -61,6 +64,7 @@ enum LinkOperations {
     static func create(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let document = try await request.document()
+        try document.allow(only: Self.settings)
         var link = DriveAccess.NewLink(to: file.path, in: file.drive, by: try request.subject)
         link.label = try self.label(document) ?? ""
         link.password = try self.password(document)
@@ -84,6 +88,7 @@ enum LinkOperations {
     static func change(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let document = try await request.document()
+        try document.allow(only: Self.settings)
         var changes = LinkChanges()
         if document.has("label") { changes.label = try self.label(document) ?? "" }
         changes.role = try self.role(document)
