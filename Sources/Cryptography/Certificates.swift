@@ -48,7 +48,7 @@ enum NodeURI {
 
     /// Nil for anything that `text` would not write.
     static func parse(_ text: String) -> (node: NodeID, cluster: ClusterID)? {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 5, let cluster = ClusterID(parts[2]), let number = UInt32(parts[4]),
             Self.text(NodeID(number), of: cluster) == text
         else { return nil }
@@ -56,7 +56,7 @@ enum NodeURI {
     }
 
     static func parseAuthority(_ text: String) -> ClusterID? {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 4, let cluster = ClusterID(parts[2]),
             Self.authority(of: cluster) == text
         else { return nil }

@@ -157,25 +157,11 @@ package struct DAVPath: Equatable {
 
     /// The path of a URL or of an absolute path, as fields have it.
     package static func path(ofURL text: String) -> (host: String?, path: ArraySlice<UInt8>)? {
-        if text.hasPrefix("/") { return (nil, Array(text.utf8)[...]) }
-        guard let scheme = text.range(of: "://") else { return nil }
-        let rest = text[scheme.upperBound...]
-        let slash = rest.firstIndex(of: "/") ?? rest.endIndex
-        let path = slash == rest.endIndex ? "/" : String(rest[slash...])
-        let end = path.firstIndex { $0 == "?" || $0 == "#" } ?? path.endIndex
-        return (String(rest[..<slash]).lowercased(), Array(path[..<end].utf8)[...])
-    }
-}
-
-extension String {
-    fileprivate func range(of mark: String) -> Range<String.Index>? {
-        var start = self.startIndex
-        while start < self.endIndex {
-            if self[start...].hasPrefix(mark) {
-                return start..<self.index(start, offsetBy: mark.count)
-            }
-            start = self.index(after: start)
-        }
-        return nil
+        if text.hasBytePrefix("/") { return (nil, Array(text.utf8)[...]) }
+        // "https:", an empty part, the host, and the rest.
+        let parts = text.splitBytes(separator: "/", maxSplits: 3, omittingEmptySubsequences: false)
+        guard parts.count >= 3, parts[0].hasByteSuffix(":"), parts[1].isEmpty else { return nil }
+        let path = Array("/\(parts.count > 3 ? parts[3] : "")".utf8)
+        return (parts[2].lowercased(), path.prefix { !"?#".utf8.contains($0) })
     }
 }

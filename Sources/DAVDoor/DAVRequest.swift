@@ -83,7 +83,7 @@ struct DAVRequest {
 
     /// The place of a path that isn't encoded, as sync clients write it: `/folder/file`.
     func locate(inTree path: String) async throws(DAVProblem) -> DAVPath {
-        let words = path.split(separator: "/").map(String.init)
+        let words = path.splitBytes(separator: "/").map(String.init)
         let url = DAVPath.treePrefix(of: self.person) + DAVPath.escaped(words)
         return try await self.locate(Array(url.utf8)[...])
     }

@@ -2,7 +2,7 @@ import Primitives
 
 extension ISOTime {
     /// The nanoseconds since 1970 of `2026-11-20T09:00:00.123456789Z`, or with an offset such as `+01:00`
-    /// (RFC 3339). Nil for anything else.
+    /// (RFC 3339). Times that 64 bits can't hold are clamped. Nil for any other text.
     package static func nanoseconds(of text: String) -> Int64? {
         var rest = Array(text.utf8)[...]
         func number(_ digits: Int, then mark: UInt8?) -> Int? {
@@ -44,8 +44,6 @@ extension ISOTime {
         let time = CalendarTime(
             year: year, month: month, day: day, hour: hour, minute: minute, second: second)
         let seconds = time.timestamp.seconds - Int64(offsetMinutes) * 60
-        let (nanoseconds, isOver) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
-        let (whole, isOverAfterAll) = nanoseconds.addingReportingOverflow(fraction)
-        return isOver || isOverAfterAll ? nil : whole
+        return Timestamp.nanoseconds(clamping: seconds, plus: fraction)
     }
 }

@@ -1,3 +1,5 @@
+import Primitives
+
 /// The media type of a file by the end of its name (IANA, "Media Types"). Browsers show types that they know,
 /// and save the rest.
 package enum MediaType {
@@ -22,8 +24,7 @@ package enum MediaType {
 
     /// Nil if the name doesn't say.
     package static func of(fileName name: String) -> String? {
-        guard let dot = name.lastIndex(of: "."), dot > name.startIndex else { return nil }
-        return Self.byExtension[name[dot...].dropFirst().lowercased()]
+        name.fileExtension.flatMap { Self.byExtension[$0] }
     }
 
     /// The usual end of the name of such a file, without a dot. Nil for a type that isn't known.
@@ -33,7 +34,7 @@ package enum MediaType {
         let plain = type.prefix { $0 != ";" && $0 != " " }.lowercased()
         let known = Self.byExtension.filter { $0.value == plain }.keys
         // Several endings can have one type: `html` is usual, and `htm` isn't.
-        return known.first { plain.hasSuffix("/\($0)") }
+        return known.first { plain.hasByteSuffix("/\($0)") }
             ?? known.min { ($0.utf8.count, $0) < ($1.utf8.count, $1) }
     }
 }

@@ -59,7 +59,7 @@ extension ItemName {
     /// The name with a mark behind it, or before the suffix of a file. Nil if there is no such name.
     func with(_ mark: String, isFolder: Bool) -> ItemName? {
         let text = self.description
-        let dot = isFolder ? nil : text.lastIndex(of: ".")
+        let dot = isFolder ? nil : text.lastByteIndex(of: ".")
         let isSuffix = { (dot: String.Index) in
             dot != text.startIndex && text[dot...].utf8.count <= Self.mostSuffixBytes
         }

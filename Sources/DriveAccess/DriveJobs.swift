@@ -261,7 +261,7 @@ package struct DriveJobs: Sendable {
     private func copy(
         _ entry: FolderWalk.Entry, into folder: ItemNumber, _ job: DriveJob
     ) async -> DriveFault? {
-        let names = entry.path.split(separator: "/").compactMap { ItemName(String($0)) }
+        let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
         let place = ItemPath(from: folder, names)
         do throws(DriveFault) {
             if entry.item.isFolder {

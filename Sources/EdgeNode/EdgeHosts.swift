@@ -1,3 +1,5 @@
+import Primitives
+
 /// The names of an edge, by which it finds out whether a request's host names a bucket.
 ///
 /// If the domain is known, `photos.s3.example.com/a.jpg` means the same as
@@ -31,15 +33,15 @@ package struct EdgeHosts: Sendable {
         var name = String(
             decoding: host.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self
         ).lowercased()
-        if name.hasSuffix(".") { name.removeLast() }
+        if name.hasByteSuffix(".") { name.removeLast() }
         for domain in self.domains {
             if name == domain { return .edge }
             guard name.hasSuffix(domain) else { continue }
             let before = name.dropLast(domain.utf8.count)
-            if before.hasSuffix(".") { return .bucket(String(before.dropLast())) }
+            if before.hasByteSuffix(".") { return .bucket(String(before.dropLast())) }
         }
         // A name without a dot has no bucket before it.
-        return !name.contains(".") || self.isOwnName(name) ? .edge : .unknown(name)
+        return !name.containsByte(".") || self.isOwnName(name) ? .edge : .unknown(name)
     }
 
     /// `127.0.0.1:9001` and `[::1]:9001`, as most requests have it.

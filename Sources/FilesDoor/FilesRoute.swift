@@ -1,4 +1,5 @@
 import HTTPSyntax
+import Primitives
 
 /// An operation of the files API, and the function that answers it.
 package struct FilesRoute: Sendable {
@@ -23,7 +24,7 @@ package struct FilesRoute: Sendable {
         _ operation: @escaping Operation
     ) {
         self.method = method
-        self.pattern = pattern.split(separator: "/")
+        self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
         self.operation = operation
     }

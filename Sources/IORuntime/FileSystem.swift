@@ -161,7 +161,7 @@ extension FileSystem {
     /// The name in the directory above is synced even where it was there already: a process that
     /// died between making and syncing has left it.
     package func makeDirectoryDurably(_ path: String) throws(FileFault) {
-        let slash = path.lastIndex(of: "/")
+        let slash = path.lastByteIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
         if !parent.isEmpty, parent != ".", try self.status(parent) == nil {
             try self.makeDirectoryDurably(parent)
@@ -198,7 +198,7 @@ extension FileSystem {
             throw error
         }
         try self.rename(temporary, to: path)
-        let slash = path.lastIndex(of: "/")
+        let slash = path.lastByteIndex(of: "/")
         try self.syncDirectory(slash.map { String(path[..<$0]) } ?? ".")
     }
 }

@@ -146,8 +146,8 @@ final class PosixFileSystem: FileSystem {
 
     /// Nil for a name without one: its parent is where we are, which exists.
     private static func parent(of path: String) -> String? {
-        let trimmed = path.last == "/" ? path.dropLast() : path[...]
-        guard let slash = trimmed.lastIndex(of: "/"), slash != trimmed.startIndex else {
+        let trimmed = path.withoutTrailingSlash
+        guard let slash = trimmed.lastByteIndex(of: "/"), slash != trimmed.startIndex else {
             return nil
         }
         return String(trimmed[..<slash])

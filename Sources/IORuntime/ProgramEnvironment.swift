@@ -16,7 +16,7 @@ package enum ProgramEnvironment {
         var variables: [String: String] = [:]
         var next = holdfast_environment()
         while let entry = next.pointee {
-            let parts = String(cString: entry).split(
+            let parts = String(cString: entry).splitBytes(
                 separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             if parts.count == 2 { variables[String(parts[0])] = String(parts[1]) }
             next += 1

@@ -38,7 +38,7 @@ extension NodeOptions {
 
     /// Labels of letters, digits and dashes (RFC 1123 §2.1), and no address.
     private static func isHostName(_ text: String) -> Bool {
-        let labels = text.split(separator: ".", omittingEmptySubsequences: false)
+        let labels = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return text.utf8.count <= 253
             && labels.allSatisfy { label in
                 (1...63) ~= label.utf8.count && !label.hasPrefix("-") && !label.hasSuffix("-")

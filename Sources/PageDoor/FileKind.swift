@@ -1,4 +1,5 @@
 import Catalog
+import Primitives
 
 /// What kind of file something is: its icon, and how a page behind a link shows it. The main page decides the same in
 /// `files/kinds.js`.
@@ -42,10 +43,9 @@ struct FileKind {
 
     private init(name: String, type: String) {
         let type = type.prefix { $0 != ";" }.lowercased()
-        let words = type.split(separator: "/", maxSplits: 1)
+        let words = type.splitBytes(separator: "/", maxSplits: 1)
         let (family, format) = (words.first ?? "", words.count > 1 ? words[1] : "")
-        let dot = name.lastIndex(of: ".")
-        let ending = dot.map { name[$0...].dropFirst().lowercased() } ?? ""
+        let ending = name.fileExtension ?? ""
         let isUnknown = type.isEmpty || type == "application/octet-stream"
         switch family {
         case _ where ["md", "markdown"].contains(ending) || type == "text/markdown":
@@ -61,7 +61,7 @@ struct FileKind {
         default:
             let known = Self.others.first { $0.words.contains { type.contains($0) } }
             // `LICENSE` and `Makefile` hold text, as most names without an ending do.
-            self.init(known?.icon ?? "file", isUnknown && dot == nil ? .text : nil)
+            self.init(known?.icon ?? "file", isUnknown && ending.isEmpty ? .text : nil)
         }
     }
 }

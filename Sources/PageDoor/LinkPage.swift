@@ -1,4 +1,5 @@
 import Documents
+import Primitives
 
 /// The page behind a link. It is plain HTML with the styles and icons of the main page, and works without scripts.
 /// `link.js` adds to it what only a script can do.
@@ -104,7 +105,7 @@ struct LinkPage {
             <main class="message whole">
             \(Self.icon(icon))
             <h1>\(Self.escape(self.title))</h1>
-            <p>\(Self.escape(text))\(text.hasSuffix(".") ? "" : ".")</p>
+            <p>\(Self.escape(text))\(text.hasByteSuffix(".") ? "" : ".")</p>
             </main>
             """)
     }

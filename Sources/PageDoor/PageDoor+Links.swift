@@ -268,9 +268,10 @@ extension PageDoor {
         do throws(BodyFault) {
             while refusal == nil, let text = try await files.nextFile() {
                 // A form without a chosen file has one without a name.
-                guard let name = text.split(whereSeparator: { $0 == "/" || $0 == "\\" }).last else {
-                    continue
-                }
+                guard
+                    let name = text.splitBytes(separator: "/").last?.splitBytes(separator: "\\")
+                        .last
+                else { continue }
                 guard names.count < Self.maxFilesPerForm else {
                     throw .malformed("Send at most \(Self.maxFilesPerForm) files at once")
                 }

@@ -69,8 +69,10 @@ package struct PageDoor: Sendable {
         }
         var name = path.isEmpty ? "index.html" : String(decoding: path, as: UTF8.self)
         // A page that was opened before an upgrade gets the new files.
-        let isCurrent = name.hasPrefix("\(PageFiles.folder)/")
-        if name.hasPrefix("v-") { name = String(name.drop { $0 != "/" }.dropFirst()) }
+        let isCurrent = name.hasBytePrefix("\(PageFiles.folder)/")
+        if name.hasPrefix("v-") {
+            name = name.splitBytes(separator: "/").dropFirst().joined(separator: "/")
+        }
         let others = self.otherEdges(exchange.request.isSecure, exchange.head.host)
         if name == "edges.json" { return await Self.send(edges: others, exchange) }
         guard let file = PageFiles.all[name] else {

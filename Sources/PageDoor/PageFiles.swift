@@ -38,8 +38,8 @@ enum PageFiles {
             texts[String(cString: path)] = String(cString: text)
             next = next?.successor()
         }
-        let modules = texts.filter { $0.key.hasSuffix(".js") }
-        var others = texts.filter { !$0.key.hasSuffix(".js") }
+        let modules = texts.filter { $0.key.hasByteSuffix(".js") }
+        var others = texts.filter { !$0.key.hasByteSuffix(".js") }
         others["styles.css"] = Self.styleNames.map { texts[$0] ?? "" }.joined(separator: "\n")
         return ["early.js", "main.js", "link.js"].reduce(into: others) { texts, start in
             let restName = "rest-of-\(start)"
@@ -96,6 +96,6 @@ enum PageFiles {
 
     private static func type(of name: String) -> String {
         let type = MediaType.of(fileName: name) ?? "application/octet-stream"
-        return type.hasPrefix("text/") ? "\(type); charset=utf-8" : type
+        return type.hasBytePrefix("text/") ? "\(type); charset=utf-8" : type
     }
 }

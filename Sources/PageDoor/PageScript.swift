@@ -138,8 +138,8 @@ package struct PageScript {
 
     /// The path that a module means by one such as `../core/api.js`.
     private static func resolve(_ file: Substring, at path: String) -> String {
-        var steps = path.split(separator: "/").dropLast()
-        for step in file.split(separator: "/") where step != "." {
+        var steps = path.splitBytes(separator: "/").dropLast()
+        for step in file.splitBytes(separator: "/") where step != "." {
             if step == ".." { _ = steps.popLast() } else { steps.append(step) }
         }
         return steps.joined(separator: "/")

@@ -45,7 +45,14 @@ extension Timestamp {
     /// Seconds since 1970 with up to nine decimals, as rclone writes a file's modification time into
     /// `x-amz-meta-mtime`.
     public var decimalSeconds: String {
-        Self.decimalSeconds(nanoseconds: self.milliseconds * 1_000_000)
+        Self.decimalSeconds(nanoseconds: self.nanoseconds)
+    }
+
+    /// Nanoseconds since 1970, clamped as by `nanoseconds(clamping:)`.
+    public var nanoseconds: Int64 {
+        let (seconds, rest) = self.milliseconds.quotientAndRemainder(dividingBy: 1_000)
+        guard seconds > Int64.min / 1_000_000_000 else { return Self.nanoseconds(clamping: .min) }
+        return Self.nanoseconds(clamping: seconds, plus: rest * 1_000_000)
     }
 
     /// The same for a time in nanoseconds since 1970.
@@ -57,23 +64,30 @@ extension Timestamp {
         return "\(sign)\(whole).\(digits)"
     }
 
-    /// Reads such a text as nanoseconds since 1970. Nil for any other text, and for times that 64 bits can't hold.
+    /// Reads such a text as nanoseconds since 1970, clamped as by `nanoseconds(clamping:)`. Digits
+    /// after the ninth decimal are dropped. Returns `nil` for any other text.
     public static func nanoseconds(ofDecimalSeconds text: String) -> Int64? {
         let isNegative = text.utf8.first == UInt8(ascii: "-")
         let words = text.utf8.dropFirst(isNegative ? 1 : 0)
             .split(separator: UInt8(ascii: "."), maxSplits: 1, omittingEmptySubsequences: false)
-        let decimals = words.count > 1 ? words[1] : Substring("0").utf8
-        guard let seconds = words.first, (1...10).contains(seconds.count),
-            (1...9).contains(decimals.count),
-            [seconds, decimals].joined().allSatisfy({ (0x30...0x39).contains($0) }),
-            let whole = Int64(String(decoding: seconds, as: UTF8.self)),
-            let rest = Int64(
-                String(decoding: decimals, as: UTF8.self)
-                    + String(repeating: "0", count: 9 - decimals.count))
+        guard words.allSatisfy({ !$0.isEmpty && $0.allSatisfy { (0x30...0x39).contains($0) } })
         else { return nil }
-        let (scaled, isOver) = whole.multipliedReportingOverflow(by: 1_000_000_000)
-        let (sum, isSumOver) = scaled.addingReportingOverflow(rest)
-        return isOver || isSumOver ? nil : isNegative ? -sum : sum
+        let seconds = Int64(Substring(words[0])) ?? .max
+        let decimals = Array(words.dropFirst().joined()) + [UInt8](repeating: 0x30, count: 9)
+        let fraction = decimals.prefix(9).reduce(Int64(0)) { $0 * 10 + Int64($1 - 0x30) }
+        let time = Self.nanoseconds(clamping: seconds, plus: fraction)
+        return isNegative ? -time : time
+    }
+
+    /// Converts seconds since 1970 to nanoseconds. A time outside the years 1677 to 2262, which 64
+    /// bits hold, becomes the nearest end of that range.
+    ///
+    /// - Parameter fraction: Nanoseconds after `seconds`, less than one second.
+    public static func nanoseconds(clamping seconds: Int64, plus fraction: Int64 = 0) -> Int64 {
+        let maxSeconds = Int64.max / 1_000_000_000
+        guard seconds < maxSeconds else { return maxSeconds * 1_000_000_000 }
+        guard seconds >= -maxSeconds else { return -maxSeconds * 1_000_000_000 }
+        return seconds * 1_000_000_000 + fraction
     }
 }
 

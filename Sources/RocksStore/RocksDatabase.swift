@@ -213,8 +213,8 @@ func freeBytes(beside directory: String) throws(StoreFault) -> UInt64 {
 
 private func parent(of directory: String) -> String {
     var path = directory[...]
-    while path.count > 1, path.last == "/" { path.removeLast() }
-    return path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+    while path.utf8.count > 1, path.hasByteSuffix("/") { path = path.withoutTrailingSlash }
+    return path.lastByteIndex(of: "/").map { path[..<$0] + "/" } ?? "."
 }
 
 /// Hands strings to C as an array of pointers, for the length of `body`.

@@ -63,10 +63,10 @@ package struct ClientSettings: Sendable {
     /// The settings file that `holdfast login` writes (XDG Base Directory Specification). Nil for a person
     /// without a home.
     package static func sessionFile(_ variables: [String: String]) -> String? {
-        if let folder = variables["XDG_CONFIG_HOME"], folder.hasPrefix("/") {
+        if let folder = variables["XDG_CONFIG_HOME"], folder.hasBytePrefix("/") {
             return folder + "/holdfast/session"
         }
-        guard let home = variables["HOME"], home.hasPrefix("/") else { return nil }
+        guard let home = variables["HOME"], home.hasBytePrefix("/") else { return nil }
         return home + "/.config/holdfast/session"
     }
 
@@ -79,10 +79,10 @@ package struct ClientSettings: Sendable {
     /// Specification); nil for a person without a home.
     package static func stateDirectory(_ variables: [String: String]) -> String? {
         // A relative path is to be ignored, says the specification.
-        if let state = variables["XDG_STATE_HOME"], state.hasPrefix("/") {
+        if let state = variables["XDG_STATE_HOME"], state.hasBytePrefix("/") {
             return state + "/holdfast"
         }
-        guard let home = variables["HOME"], home.hasPrefix("/") else { return nil }
+        guard let home = variables["HOME"], home.hasBytePrefix("/") else { return nil }
         return home + "/.local/state/holdfast"
     }
 

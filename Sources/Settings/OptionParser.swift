@@ -69,7 +69,7 @@ package struct OptionParser: Sendable {
     private func take(
         _ word: Substring, _ rest: inout ArraySlice<String>, into parsed: inout ParsedOptions
     ) throws(OptionFault) {
-        let parts = word.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let parts = word.splitBytes(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
         guard let kind = self.kinds[name] else {
             throw .unknown("--" + name, nearest: self.nearest(to: name).map { "--" + $0 })

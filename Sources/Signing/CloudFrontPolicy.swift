@@ -1,4 +1,5 @@
 internal import Documents
+internal import Primitives
 
 /// Why a policy that was signed for CloudFront allows nothing here.
 package enum CloudFrontPolicyFlaw: Equatable, Sendable {
@@ -120,7 +121,7 @@ package struct CloudFrontPolicy: Equatable, Sendable {
 extension IPNetwork {
     /// Reads `192.0.2.7/24` as the network that the address is in, as signers write it.
     fileprivate init?(ofAnyAddress text: String) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2, let address = IPAddress(String(parts[0])),
             parts[1].utf8.allSatisfy({ (0x30...0x39).contains($0) }), let bits = Int(parts[1]),
             bits <= address.bytes.count * 8

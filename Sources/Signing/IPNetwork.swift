@@ -21,7 +21,7 @@ package struct IPAddress: Hashable, Sendable {
     }
 
     private static func readV4(_ text: Substring) -> [UInt8]? {
-        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        let parts = text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         guard parts.count == 4 else { return nil }
         var bytes: [UInt8] = []
         for part in parts {
@@ -93,7 +93,7 @@ package struct IPNetwork: Hashable, Sendable {
 
     /// Reads `10.0.0.0/8`; an address alone is the network of itself.
     package init?(_ text: String) {
-        guard let slash = text.firstIndex(of: "/") else {
+        guard let slash = text.firstByteIndex(of: "/") else {
             guard let address = IPAddress(text) else { return nil }
             self.init(address: address, prefixBits: address.bytes.count * 8)
             return

@@ -56,7 +56,7 @@ extension SimulatedCluster {
     private static func statesLeftOver(among paths: [String]) -> [String] {
         func directories(in parent: String) -> [String] {
             let names = paths.filter { $0.hasPrefix(parent) }
-                .map { $0.dropFirst(parent.count).prefix { $0 != "/" } }
+                .compactMap { $0.dropFirst(parent.count).splitBytes(separator: "/").first }
             return Set(names).sorted().map { parent + $0 }
         }
         let states = directories(in: Self.stateDirectory)

@@ -125,7 +125,7 @@ struct SimulationStory: Sendable {
         while loop.now < end {
             let pause = generator.duration(in: .zero...(Self.rotInterval + Self.rotInterval))
             do { try await loop.sleep(for: pause) } catch { return }
-            let segments = disk.filePaths.filter { $0.hasSuffix(".segment") }
+            let segments = disk.filePaths.filter { $0.hasByteSuffix(".segment") }
             guard let path = generator.pick(segments), let offset = disk.flipRandomBit(in: path)
             else { continue }
             self.simulator.note("faults", "a bit flips at \(offset) of \(path)")

@@ -1,5 +1,6 @@
 import FileClient
 import IORuntime
+import Primitives
 import Settings
 
 /// `holdfast audit`: what people did in a drive.
@@ -23,7 +24,7 @@ enum AuditCommand {
             flags: ["json"], values: ["last"], operands: 0...1, operandName: "DRIVE"),
         run: { options, environment async throws(CommandFault) in
             let drive = options.operands.first
-            if let drive, drive.contains("/") || drive.contains(":") {
+            if let drive, drive.containsByte("/") || drive.contains(":") {
                 throw .usage("\(drive) is no name of a drive; the log is that of a whole drive")
             }
             let last: Int?

@@ -128,7 +128,7 @@ enum ClientCommand {
 
     static func path(_ text: String) throws(CommandFault) -> RemotePath {
         if let path = RemotePath(text) { return path }
-        if text.hasPrefix("s3://") { throw .usage("\(text): write it without s3://") }
+        if text.hasBytePrefix("s3://") { throw .usage("\(text): write it without s3://") }
         throw .usage(
             "\(text) is not BUCKET or BUCKET/KEY: a bucket's name has 3 to 63 small letters, digits, "
                 + "dots and hyphens, and a key at most \(RemotePath.keyLimitBytes) bytes")

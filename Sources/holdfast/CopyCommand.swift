@@ -1,5 +1,6 @@
 import FileClient
 import IORuntime
+import Primitives
 import Settings
 
 enum CopyCommand {
@@ -59,8 +60,8 @@ enum CopyCommand {
             !sources.contains(where: \.isFolder)
         else { return nil }
         let path = destination.description
-        let isPlace = path.hasSuffix("/") || destination.isBucket
-        let folder = path.hasSuffix("/") ? String(path.dropLast()) : path
+        let isPlace = path.hasByteSuffix("/") || destination.isBucket
+        let folder = String(path.withoutTrailingSlash)
         do throws(FileClientFault) {
             var present: DriveFile?
             do throws(FileClientFault) { present = try await drives.find(folder) } catch .refused {}

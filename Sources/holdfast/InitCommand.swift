@@ -194,7 +194,7 @@ extension InitCommand {
     }
 
     private static func absolute(_ path: String) -> String {
-        guard !path.hasPrefix("/"), let current = ProgramEnvironment.currentDirectory else {
+        guard !path.hasBytePrefix("/"), let current = ProgramEnvironment.currentDirectory else {
             return path
         }
         return current + "/" + path

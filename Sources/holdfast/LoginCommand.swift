@@ -1,6 +1,7 @@
 import Cryptography
 import FileClient
 import IORuntime
+import Primitives
 import Settings
 
 /// `holdfast login`: signs a person in on this machine.
@@ -140,7 +141,7 @@ enum LoginCommand {
         let text = lines.map { $0 + "\n" }.joined()
         do throws(FileFault) {
             try await environment.blocking(.disk) { () throws(FileFault) in
-                let folder = path.split(separator: "/").dropLast().map { "/" + $0 }.joined()
+                let folder = path.splitBytes(separator: "/").dropLast().map { "/" + $0 }.joined()
                 try files.makeDirectory(folder)
                 try files.replace(path, with: Array(text.utf8))
             }

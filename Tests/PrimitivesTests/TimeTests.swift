@@ -76,8 +76,18 @@ import Testing
     }
 
     @Test(arguments: [
-        "", "-", ".5", "1.", "1.1234567890", "+1", "1e3", "99999999999", "9999999999.9",
+        ("-11644473600", -9_223_372_036_000_000_000), ("9999999999.9", 9_223_372_036_000_000_000),
+        ("99999999999999999999", 9_223_372_036_000_000_000), ("1.1234567899", 1_123_456_789),
     ])
+    func `a time out of range is clamped`(text: String, time: Int64) {
+        #expect(Timestamp.nanoseconds(ofDecimalSeconds: text) == time)
+    }
+
+    @Test func `the time of a local file from the year 2300 does not overflow`() {
+        #expect(Timestamp(milliseconds: 10_413_792_000_000).decimalSeconds == "9223372036")
+    }
+
+    @Test(arguments: ["", "-", ".5", "1.", "+1", "1e3"])
     func `what is no time in decimal seconds is refused`(text: String) {
         #expect(Timestamp.nanoseconds(ofDecimalSeconds: text) == nil)
     }

@@ -21,6 +21,12 @@ let bans: [Ban] = [
         pattern: #"\bfatalError\("#, reason: "use invariant or brokenInvariant",
         allowedIn: ["Sources/Primitives/Invariant.swift"]),
     Ban(pattern: #"\btry!|\bas!"#, reason: "a fault is thrown, never trapped on"),
+    Ban(
+        pattern: #"\.(split\(separator: |(first|last)Index\(of: |contains\()"[/.]""#
+            + #"|\.hasPrefix\("([^"]*/"|\.)|\.hasSuffix\("[/.]|(\$0|first|last) [!=]= "/""#,
+        reason: "a slash or dot can be part of a longer Character: use String+Bytes.swift",
+        // It compares Unicode scalars.
+        allowedIn: ["Sources/FileClient/Transfers/PathPattern.swift"]),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(pattern: #"\b(TODO|FIXME|XXX|HACK)\b"#, reason: "nothing is left to do in the code"),
     Ban(

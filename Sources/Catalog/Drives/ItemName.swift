@@ -105,8 +105,8 @@ extension ItemPath {
     package init?(key: ObjectKey) {
         let text = String(decoding: key.utf8, as: UTF8.self)
         var names: [ItemName] = []
-        for word in (text.hasSuffix("/") ? text.dropLast() : text[...])
-            .split(separator: "/", omittingEmptySubsequences: false)
+        for word in text.withoutTrailingSlash
+            .splitBytes(separator: "/", omittingEmptySubsequences: false)
         {
             guard let name = ItemName(String(word)) else { return nil }
             names.append(name)

@@ -23,8 +23,8 @@ package struct LinkKeyGrant: Equatable, Sendable {
     }
 
     private static func isPrefix(_ text: String) -> Bool {
-        let bucket = text.prefix { $0 != "/" }
-        return text.hasSuffix("/") && BucketName(String(bucket)) != nil
+        let bucket = text[..<(text.firstByteIndex(of: "/") ?? text.endIndex)]
+        return text.hasByteSuffix("/") && BucketName(String(bucket)) != nil
             && text.utf8.count <= CatalogLimits.linkKeyPrefixBytes
     }
 

@@ -21,7 +21,7 @@ package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertib
     /// Whether the name is formatted as an IPv4 address. Clients would take such a name for a host,
     /// so no new bucket may have one (Amazon S3, "Bucket naming rules").
     package var isAddress: Bool {
-        let numbers = self.text.split(separator: ".", omittingEmptySubsequences: false)
+        let numbers = self.text.splitBytes(separator: ".", omittingEmptySubsequences: false)
         return numbers.count == 4 && numbers.allSatisfy { UInt8($0) != nil }
     }
 

@@ -55,7 +55,7 @@ enum ClientCalls {
         _ request: DAVRequest, _ unknown: UnknownCalls
     ) async throws(DAVProblem) -> Bool {
         let path = String(decoding: request.head.path, as: UTF8.self)
-        let words = path.split(separator: "/").map(String.init)
+        let words = path.splitBytes(separator: "/").map(String.init)
         guard words.first == "ocs" else { return false }
         let isSecond = words.dropFirst().first == "v2.php"
         var (status, message) = (Status.ok, "OK")

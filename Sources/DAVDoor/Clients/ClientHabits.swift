@@ -26,13 +26,13 @@ struct ClientHabits {
     init(_ head: RequestHead) {
         let agent = head.fields.text("user-agent") ?? ""
         let version = agent.firstRange(of: "mirall/").map { name in
-            agent[name.upperBound...].prefix { $0.isNumber || $0 == "." }.split(separator: ".")
+            agent[name.upperBound...].prefix { $0.isNumber || $0 == "." }.splitBytes(separator: ".")
                 .compactMap { Int($0) }
         }
         let isOwnCloudPhone = agent.contains("ownCloud-android/")
         self.unreadableProperty = isOwnCloudPhone ? .dav("creationdate") : nil
         self.unlimitedRoom = isOwnCloudPhone ? -3 : nil
-        self.assumedFileBytes = agent.hasPrefix("rclone/") ? 50_000_000_000 : nil
+        self.assumedFileBytes = agent.hasBytePrefix("rclone/") ? 50_000_000_000 : nil
         self.isDesktopSync = version != nil
         self.sendsManyFiles = version.map { !$0.lexicographicallyPrecedes([3, 10]) } ?? false
         self.foldsNames = ["Microsoft-WebDAV", "Microsoft Office", "WebDAVFS", "WebDAVLib"]

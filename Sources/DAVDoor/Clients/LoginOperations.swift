@@ -21,7 +21,7 @@ struct LoginOperations {
     func answer(_ exchange: DoorExchange) async throws(DAVProblem) -> Bool {
         let path = String(decoding: exchange.head.path, as: UTF8.self)
         guard path.hasPrefix(Self.path) else { return false }
-        let words = path.dropFirst(Self.path.utf8.count).split(separator: "/").map(String.init)
+        let words = path.dropFirst(Self.path.utf8.count).splitBytes(separator: "/").map(String.init)
         let isPost = exchange.head.method == .post
         switch (words.first, words.dropFirst().first, words.count) {
         case ("v2", nil, 1) where isPost: await self.begin(exchange)

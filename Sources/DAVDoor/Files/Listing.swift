@@ -114,7 +114,7 @@ struct Listing {
     private func describeTop(
         _ place: LocatedItem, _ answer: inout MultiStatus
     ) async throws(DAVProblem) {
-        let isOpen = place.item.isFolder && !self.href.hasSuffix("/")
+        let isOpen = place.item.isFolder && !self.href.hasByteSuffix("/")
         self.describe(place.item, in: place, at: isOpen ? self.href + "/" : self.href, &answer)
         guard self.hasChildren else { return }
         self.noteListing(of: place)
@@ -143,7 +143,7 @@ struct Listing {
     }
 
     private func path(of item: Item, named name: ItemName) -> String {
-        let top = self.href.hasSuffix("/") ? self.href : self.href + "/"
+        let top = self.href.hasByteSuffix("/") ? self.href : self.href + "/"
         return top + DAVPath.escaped(name.description) + (item.isFolder ? "/" : "")
     }
 

@@ -19,7 +19,7 @@ struct ActiveLock {
         let remaining = max(lock.ends, now) - now
         self.remainingSeconds = (remaining + .milliseconds(999)).components.seconds
         let levels = min(lock.levels(above: lineage), nameCount)
-        self.root = "/" + href.split(separator: "/").dropLast(levels).joined(separator: "/")
+        self.root = "/" + href.splitBytes(separator: "/").dropLast(levels).joined(separator: "/")
     }
 
     var xml: String {

@@ -39,7 +39,7 @@ package struct LockToken: Equatable {
 
     /// Nil if it is none of ours.
     package init?(_ text: String) {
-        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard text.hasPrefix(Self.scheme), parts.count == 3,
             let person = PersonName(String(parts[1]))
         else { return nil }

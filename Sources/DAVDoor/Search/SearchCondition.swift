@@ -127,7 +127,8 @@ package indirect enum SearchCondition: Equatable {
     package var namePart: String {
         switch self {
         case .compares(.like, property: "displayname", let pattern):
-            pattern.split(separator: "%").max { $0.utf8.count < $1.utf8.count }.map(String.init)
+            pattern.splitBytes(separator: "%").max { $0.utf8.count < $1.utf8.count }.map(
+                String.init)
                 ?? ""
         case .all(let parts): parts.map(\.namePart).max { $0.utf8.count < $1.utf8.count } ?? ""
         case .any, .not, .isFolder, .compares: ""

@@ -41,7 +41,7 @@ enum SearchOperations {
         // Some clients encode it.
         let text = PercentCoding.decode(Array(scope.utf8)[...])
             .flatMap { String(validating: $0, as: UTF8.self) }
-        let words = (text ?? scope).split(separator: "/")
+        let words = (text ?? scope).splitBytes(separator: "/")
         guard words.count >= 2, words[0] == "files", words[1] == request.person.text else {
             throw DAVProblem(.notFound, "Only /files/\(request.person) can be searched")
         }

@@ -66,7 +66,8 @@ package struct TarReader: Sendable {
         let target = self.details["linkpath"] ?? Self.text(block[157..<257])
         let kind: ArchiveEntry.Kind
         switch type {
-        case 0, UInt8(ascii: "0"), UInt8(ascii: "7"): kind = path.hasSuffix("/") ? .folder : .file
+        case 0, UInt8(ascii: "0"), UInt8(ascii: "7"):
+            kind = path.hasByteSuffix("/") ? .folder : .file
         case UInt8(ascii: "5"): kind = .folder
         case UInt8(ascii: "2"):
             kind = .symbolicLink(target: String(decoding: target, as: UTF8.self))
@@ -115,7 +116,7 @@ package struct TarReader: Sendable {
 
     /// Without slashes at the ends, and without the `./` that tar puts before relative paths.
     private static func plain(_ path: String) -> String {
-        path.split(separator: "/").drop { $0 == "." }.joined(separator: "/")
+        path.splitBytes(separator: "/").drop { $0 == "." }.joined(separator: "/")
     }
 
     private static func path(in block: [UInt8]) -> [UInt8] {

@@ -237,7 +237,7 @@ package struct TarUpload: Sendable {
     /// Nil if a drive can't have it.
     private func path(of entry: ArchiveEntry) -> ItemPath? {
         var names = self.folder.names
-        for word in entry.path.split(separator: "/") {
+        for word in entry.path.splitBytes(separator: "/") {
             guard let name = ItemName(String(word)) else { return nil }
             names.append(name)
         }

@@ -9,7 +9,7 @@ extension DriveClient {
 
     /// Makes a folder and those above it, if there are none.
     func makeFolder(_ path: String) async throws(FileClientFault) {
-        let words = path.split(separator: "/")
+        let words = path.splitBytes(separator: "/")
         guard words.count > 1 else { return }
         _ = try await self.ask(
             .post, ["folders"], ["path": .text(words.joined(separator: "/")), "parents": true],

@@ -1,5 +1,6 @@
 import Documents
 import HTTPSyntax
+import Primitives
 
 /// A file or folder that was deleted, and can be restored for 30 days.
 package struct TrashedFile: Equatable, Sendable {
@@ -89,7 +90,7 @@ extension DriveClient {
         _ file: DriveFile, name: String?
     ) async throws(FileClientFault) -> DriveFile {
         let restored = try await self.putBack(file, name: name)
-        let folder = file.path.split(separator: "/").dropLast()
+        let folder = file.path.splitBytes(separator: "/").dropLast()
         let path = (folder + [restored.name[...]]).joined(separator: "/")
         guard !folder.isEmpty, restored.path != path else { return restored }
         // The API does not make folders that were deleted too.

@@ -95,7 +95,7 @@ package struct DriveClient: Sendable {
             return try Self.file(in: answer, about: path)
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
             // Edges don't say whether there is a drive that the person can't see.
-            let start = path.split(separator: "/").first.map(String.init) ?? ""
+            let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
             if !start.contains(":"), try await !self.names().contains(start) { return nil }
             throw .refused(refusal, subject: subject)
         }

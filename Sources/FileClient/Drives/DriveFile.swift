@@ -64,7 +64,7 @@ package struct DriveFile: Equatable, Sendable {
 
     /// The path in the form that bucket and key have.
     package var remotePath: RemotePath {
-        let words = self.path.split(separator: "/", maxSplits: 1)
+        let words = self.path.splitBytes(separator: "/", maxSplits: 1)
         var path = RemotePath(
             bucket: words.first.map(String.init) ?? "",
             key: words.count > 1 ? String(words[1]) : "")
@@ -78,7 +78,7 @@ package struct DriveFile: Equatable, Sendable {
 package struct DrivePath: Sendable {
     private let words: [String]
 
-    package init(_ text: String) { self.words = text.split(separator: "/").map(String.init) }
+    package init(_ text: String) { self.words = text.splitBytes(separator: "/").map(String.init) }
 
     /// Whether it is the id of a file or folder alone.
     package var isID: Bool { self.words.count == 1 && self.words[0].contains(":") }

@@ -101,7 +101,7 @@ package struct VersionClient: Sendable {
             let page = try await self.list(path, after: place)
             for version in page.versions {
                 // Other keys with this prefix come after this one.
-                guard version.key == path.key else { return nil }
+                guard version.key.utf8.elementsEqual(path.key.utf8) else { return nil }
                 if !version.isDeleted { return version }
             }
             place = page.next
@@ -126,7 +126,9 @@ package struct VersionClient: Sendable {
             var older: [ObjectToRemove] = []
             var whole: [ObjectToRemove] = []
             for version in page.versions
-            where version.key == path.key || version.key.utf8.starts(with: path.folderPrefix.utf8) {
+            where version.key.utf8.elementsEqual(path.key.utf8)
+                || version.key.utf8.starts(with: path.folderPrefix.utf8)
+            {
                 let object = ObjectToRemove(key: version.key, version: version.version)
                 guard version.isLatest else {
                     older.append(object)

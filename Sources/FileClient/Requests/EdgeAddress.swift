@@ -14,17 +14,17 @@ package struct EdgeAddress: Hashable, Sendable, CustomStringConvertible {
 
     /// Nil if the text has more than an origin: a path, a query or a user's name would be ignored.
     package init?(_ text: some StringProtocol) {
-        var rest = text[...]
+        var rest = Substring(text)
         var isSecure = false
         var standardPort: UInt16?
-        if rest.hasPrefix("https://") {
+        if rest.hasBytePrefix("https://") {
             rest = rest.dropFirst(8)
             (isSecure, standardPort) = (true, 443)
-        } else if rest.hasPrefix("http://") {
+        } else if rest.hasBytePrefix("http://") {
             rest = rest.dropFirst(7)
             standardPort = 80
         }
-        if standardPort != nil, rest.hasSuffix("/") { rest = rest.dropLast() }
+        if standardPort != nil { rest = rest.withoutTrailingSlash }
         guard let address = Self.read(String(rest), standardPort: standardPort),
             address.port > 0, address.host.utf8.allSatisfy(Self.isHostByte)
         else { return nil }

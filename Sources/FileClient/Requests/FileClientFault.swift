@@ -91,7 +91,7 @@ package struct EdgeRefusal: Error, Equatable, Sendable {
             message = error.first("Message")?.text ?? ""
         } else if let problem = JSONValue(body) {
             // The files API (RFC 9457).
-            code = problem["type"]?.text?.split(separator: "/").last.map(String.init) ?? ""
+            code = problem["type"]?.text?.splitBytes(separator: "/").last.map(String.init) ?? ""
             message = problem["detail"]?.text ?? ""
         }
         self.init(status: status.rawValue, code: Self.oneLine(code), message: Self.oneLine(message))

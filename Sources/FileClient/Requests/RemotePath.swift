@@ -41,6 +41,11 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
         if isID { self.home = .sharedDrive }
     }
 
+    /// Compares keys by their bytes. In a bucket, two Unicode spellings of a key name two objects.
+    package static func == (a: Self, b: Self) -> Bool {
+        a.bucket == b.bucket && a.key.utf8.elementsEqual(b.key.utf8) && a.home == b.home
+    }
+
     private static func mayNumberFile(_ byte: UInt8) -> Bool {
         Self.mayNameBucket(byte) && byte != UInt8(ascii: "-") && byte != UInt8(ascii: ".")
     }

@@ -103,7 +103,7 @@ package struct ArchiveUpload {
                 let content = try system.contents(of: upload.path, limit: Int(limit))
                 var entry = ArchiveEntry(
                     upload.key, .file, sizeBytes: UInt64(content.count),
-                    modifiedNanoseconds: status.modified.milliseconds * 1_000_000)
+                    modifiedNanoseconds: status.modified.nanoseconds)
                 entry.isExecutable = FileDetails(status, keepsTime: false).isExecutable
                 self.bytes += TarWriter.header(of: entry)
                 self.bytes += content

@@ -45,7 +45,7 @@ struct FormerFiles {
             } else if PartialFiles.isName(entry.name) {
                 self.partialFiles.append("\(self.directory)/\(path)")
             } else {
-                try await self.move(entry.isFolder ? String(path.dropLast()) : path)
+                try await self.move(String(path.withoutTrailingSlash))
             }
         }
     }

@@ -235,7 +235,7 @@ final class PartialFiles: Sendable {
     static func name(digits: some StringProtocol) -> String { ".holdfast-\(digits).part" }
 
     static func isName(_ name: String) -> Bool {
-        name.hasPrefix(".holdfast-") && name.hasSuffix(".part")
+        name.hasBytePrefix(".holdfast-") && name.hasByteSuffix(".part")
     }
 
     var paths: [String] { self.state.withLock { $0 } }

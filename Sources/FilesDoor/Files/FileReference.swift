@@ -53,7 +53,7 @@ struct FileReference {
     }
 
     init(path: String, field: String) throws(Problem) {
-        try self.init(path: path.split(separator: "/").map(String.init), field: field)
+        try self.init(path: path.splitBytes(separator: "/").map(String.init), field: field)
     }
 
     /// What a document says of where something goes: `path`, or `parent_id` and `name`.

@@ -11,7 +11,7 @@ import Primitives
 enum PartOperations {
     private static func key(_ document: FilesDocument) throws(Problem) -> ObjectKey {
         let name = try document.requiredText("fileName")
-        guard let key = ObjectKey(name), ItemPath(key: key) != nil, !name.hasSuffix("/") else {
+        guard let key = ObjectKey(name), ItemPath(key: key) != nil, !name.hasByteSuffix("/") else {
             throw .invalid("fileName", "fileName must be the path of a file")
         }
         return key

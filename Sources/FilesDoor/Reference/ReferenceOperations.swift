@@ -14,7 +14,8 @@ enum ReferenceOperations {
         _ name: String, field: String, _ request: FilesRequest
     ) throws(Problem) -> FileReference {
         try FileReference(
-            path: [try request.person.drive.text] + name.split(separator: "/").map(String.init),
+            path: [try request.person.drive.text]
+                + name.splitBytes(separator: "/").map(String.init),
             field: field)
     }
 

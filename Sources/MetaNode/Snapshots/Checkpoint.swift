@@ -26,7 +26,7 @@ struct Checkpoint: Sendable {
         } catch { throw .log(error) }
         guard let anchor else { throw .noAnchor(self.applied) }
         do throws(FileFault) {
-            let parent = self.directory.lastIndex(of: "/").map { self.directory[..<$0] }
+            let parent = self.directory.lastByteIndex(of: "/").map { self.directory[..<$0] }
             try self.files.makeDirectoryDurably(String(parent ?? "."))
         } catch { throw .file(error) }
         do throws(StoreFault) { try self.state.store.checkpoint(into: self.directory) } catch {

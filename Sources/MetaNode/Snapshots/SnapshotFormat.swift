@@ -160,7 +160,7 @@ package struct SnapshotManifest: WireMessage, Equatable {
             let name = try reader.readString(
                 field: "file", limit: SnapshotFormat.longestNameBytes)
             // A name that leads out of the directory, or comes twice, is never accepted.
-            guard name > last, !name.contains("/"), !name.utf8.contains(0), name != ".",
+            guard name > last, !name.containsByte("/"), !name.utf8.contains(0), name != ".",
                 name != ".."
             else { throw .invalid(field: "file", offset: at) }
             last = name

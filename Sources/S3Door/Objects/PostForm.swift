@@ -109,7 +109,7 @@ package struct PostForm: Equatable, Sendable {
         _ key: ObjectKey, in bucket: BucketName, entityTag: String
     ) -> Success {
         let address = self["success_action_redirect"] ?? self["redirect"] ?? ""
-        if address.hasPrefix("https://") || address.hasPrefix("http://") {
+        if address.hasBytePrefix("https://") || address.hasBytePrefix("http://") {
             func coded(_ text: some Sequence<UInt8>) -> String {
                 String(decoding: PercentCoding.encode(Array(text)), as: UTF8.self)
             }

@@ -59,7 +59,7 @@ struct DiskTree {
     /// Splits a path; "", "." and double slashes mean nothing, ".." steps back.
     static func components(_ path: String) -> [String] {
         var parts: [String] = []
-        for part in path.split(separator: "/") where part != "." {
+        for part in path.splitBytes(separator: "/") where part != "." {
             if part == ".." {
                 parts.removeLast(parts.isEmpty ? 0 : 1)
             } else {

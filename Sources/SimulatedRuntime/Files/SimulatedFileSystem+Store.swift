@@ -30,7 +30,7 @@ extension SimulatedFileSystem {
         try self.writeDurably(
             "\(directory)/\(StoreFormat.pairsName)", StoreFormat.encode(contents))
         try self.writeStoreMarker(in: directory)
-        let slash = directory.lastIndex(of: "/") ?? directory.startIndex
+        let slash = directory.lastByteIndex(of: "/") ?? directory.startIndex
         try self.syncDirectory(slash == directory.startIndex ? "/" : String(directory[..<slash]))
     }
 
