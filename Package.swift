@@ -203,7 +203,7 @@ let testTargets: [Target] = [
         "CatalogTests", ["Catalog", "CatalogNames", "Placement"], resources: [.copy("Recordings")]),
     tests("ChunkProtocolTests", ["ChunkProtocol", "Placement"]),
     tests("CachePolicyTests", ["CachePolicy"]),
-    tests("DocumentsTests", ["Documents"]),
+    tests("DocumentsTests", ["Documents"], resources: [.copy("Archives")]),
     tests("SigningTests", ["Signing", "Cryptography", "IORuntime"]),
     tests("HTTPSyntaxTests", ["HTTPSyntax"]),
     tests("IORuntimeTests", ["IORuntime"]),

@@ -11,9 +11,20 @@ package struct TarReader: Sendable {
         /// Pass so many bytes to `read(_:)`, rounded up to whole blocks: they say more about the next entry.
         case readDetails(bytes: Int)
         case entry(ArchiveEntry)
-        /// An entry that no drive can have, such as a device. Skip its bytes.
-        case skip(path: String, sizeBytes: UInt64)
+        /// An entry whose bytes are not the content of a file. Report it, and skip its bytes.
+        case skip(path: String, sizeBytes: UInt64, SkipReason)
         case end
+    }
+
+    package enum SkipReason: Equatable, Sendable {
+        /// The archive has only the parts of the file between its holes.
+        case sparseFile
+        /// The entry refers to an earlier one for its content.
+        case hardLink
+        /// A device, a pipe, a part of a multi-volume archive, or an unknown type.
+        case unsupportedType
+        /// The name is empty, or it or a link's target is not UTF-8.
+        case invalidName
     }
 
     package enum Fault: Error, Equatable, Sendable {
@@ -24,12 +35,26 @@ package struct TarReader: Sendable {
     /// More about one entry than any path and any link may need.
     private static let detailsLimitBytes = 1 << 20
 
+    /// The pax keywords that are kept. Others are ignored, as POSIX demands.
+    private static let keywords: Set<String> = [
+        "path", "linkpath", "size", "mtime", "GNU.sparse.name", TarWriter.contentHashKeyword,
+    ]
+    /// The prefixes of the keywords by which GNU tar, bsdtar, Solaris and star mark sparse files.
+    private static let sparseKeywords = ["GNU.sparse.", "SUN.holesdata", "SCHILY.realsize"]
+
+    /// What extended headers say about the next entry, and about all following ones.
     private var details: [String: [UInt8]] = [:]
+    private var globalDetails: [String: [UInt8]] = [:]
     private var detailsType: UInt8?
+    /// The step for a sparse file of GNU tar, while further blocks of its map precede its bytes.
+    private var afterSparseMap: Step?
 
     package init() {}
 
     package mutating func read(header block: [UInt8]) throws(Fault) -> Step {
+        if self.afterSparseMap != nil {
+            return block[504] == 0 ? self.afterSparseMap.take() ?? .next : .next
+        }
         guard block.contains(where: { $0 != 0 }) else { return .end }
         var plain = block
         for place in 148..<156 { plain[place] = UInt8(ascii: " ") }
@@ -41,45 +66,60 @@ package struct TarReader: Sendable {
             throw .malformed(reason: "a header has no size")
         }
         let type = block[156]
-        if [UInt8(ascii: "x"), UInt8(ascii: "L"), UInt8(ascii: "K"), UInt8(ascii: "g")]
-            .contains(type)
-        {
+        if "xXgLK".utf8.contains(type) {
             guard size <= Self.detailsLimitBytes else {
                 throw .malformed(reason: "a header is followed by \(size) bytes of details")
             }
             self.detailsType = type
             return size == 0 ? .next : .readDetails(bytes: Int(size))
         }
-        defer { self.details = [:] }
-        if let text = self.details["size"] {
+        // An empty value cancels a keyword.
+        let details = self.globalDetails.merging(self.details) { $1 }.filter { !$0.value.isEmpty }
+        self.details = [:]
+        if let text = details["size"] {
             guard let number = UInt64(String(decoding: text, as: UTF8.self)) else {
                 throw .malformed(reason: "the size of an entry is no number")
             }
             size = number
         }
-        let name = self.details["path"] ?? Self.path(in: block)
+        // No bytes follow a directory, whatever its size says.
+        let step = Self.step(for: block, size: type == UInt8(ascii: "5") ? 0 : size, details)
+        guard type == UInt8(ascii: "S"), block[482] != 0 else { return step }
+        self.afterSparseMap = step
+        return .next
+    }
+
+    private static func step(for block: [UInt8], size: UInt64, _ details: [String: [UInt8]]) -> Step
+    {
+        let name = details["GNU.sparse.name"] ?? details["path"] ?? Self.path(in: block)
         let path = String(decoding: name, as: UTF8.self)
+        func skip(_ reason: SkipReason) -> Step { .skip(path: path, sizeBytes: size, reason) }
         // Two names that aren't UTF-8 could become one.
-        guard String(validating: name, as: UTF8.self) != nil else {
-            return .skip(path: path, sizeBytes: size)
-        }
-        let target = self.details["linkpath"] ?? Self.text(block[157..<257])
+        guard String(validating: name, as: UTF8.self) != nil else { return skip(.invalidName) }
+        guard details["sparse"] == nil else { return skip(.sparseFile) }
         let kind: ArchiveEntry.Kind
-        switch type {
-        case 0, UInt8(ascii: "0"), UInt8(ascii: "7"):
-            kind = path.hasByteSuffix("/") ? .folder : .file
-        case UInt8(ascii: "5"): kind = .folder
-        case UInt8(ascii: "2"):
-            kind = .symbolicLink(target: String(decoding: target, as: UTF8.self))
-        default: return .skip(path: path, sizeBytes: size)
+        switch Unicode.Scalar(block[156]) {
+        case "\0", "0", "7": kind = path.hasByteSuffix("/") ? .folder : .file
+        case "5": kind = .folder
+        case "2":
+            let bytes = details["linkpath"] ?? Self.text(block[157..<257])
+            guard let target = String(validating: bytes, as: UTF8.self) else {
+                return skip(.invalidName)
+            }
+            kind = .symbolicLink(target: target)
+        case "1": return skip(.hardLink)
+        case "S": return skip(.sparseFile)
+        default: return skip(.unsupportedType)
         }
-        var entry = ArchiveEntry(Self.plain(path), kind, sizeBytes: kind == .file ? size : 0)
+        guard kind == .file || size == 0 else { return skip(.unsupportedType) }
+        var entry = ArchiveEntry(Self.plain(path), kind, sizeBytes: size)
+        guard kind == .folder || !entry.path.isEmpty else { return skip(.invalidName) }
         entry.isExecutable = kind == .file && (Self.number(block[100..<108]) ?? 0) & 0o100 != 0
         entry.modifiedNanoseconds =
-            self.details["mtime"].flatMap {
+            details["mtime"].flatMap {
                 Timestamp.nanoseconds(ofDecimalSeconds: String(decoding: $0, as: UTF8.self))
-            } ?? Self.seconds(block[136..<148]) * 1_000_000_000
-        entry.contentHash = self.details[TarWriter.contentHashKeyword].flatMap {
+            } ?? Timestamp.nanoseconds(clamping: Self.seconds(block[136..<148]))
+        entry.contentHash = details[TarWriter.contentHashKeyword].flatMap {
             Hex.decode(String(decoding: $0, as: UTF8.self))
         }
         return .entry(entry)
@@ -91,13 +131,13 @@ package struct TarReader: Sendable {
         switch type {
         case UInt8(ascii: "L"): self.details["path"] = Self.text(bytes[...])
         case UInt8(ascii: "K"): self.details["linkpath"] = Self.text(bytes[...])
-        case UInt8(ascii: "x"): try self.read(records: bytes)
-        // Details of all entries: names of people and programs.
-        default: break
+        case UInt8(ascii: "g"): try Self.read(records: bytes, into: &self.globalDetails)
+        default: try Self.read(records: bytes, into: &self.details)
         }
     }
 
-    private mutating func read(records: [UInt8]) throws(Fault) {
+    private static func read(records: [UInt8], into details: inout [String: [UInt8]]) throws(Fault)
+    {
         var rest = records[...]
         while !rest.isEmpty {
             guard let space = rest.firstIndex(of: UInt8(ascii: " ")),
@@ -109,7 +149,10 @@ package struct TarReader: Sendable {
                 throw .malformed(reason: "the details of an entry can't be read")
             }
             let name = String(decoding: record[..<equals], as: UTF8.self)
-            self.details[name] = Array(record[(equals + 1)...])
+            if Self.keywords.contains(name) { details[name] = Array(record[(equals + 1)...]) }
+            if Self.sparseKeywords.contains(where: { name.hasBytePrefix($0) }) {
+                details["sparse"] = [1]
+            }
             rest = rest[(rest.startIndex + length)...]
         }
     }
@@ -129,13 +172,11 @@ package struct TarReader: Sendable {
         Array(field.prefix { $0 != 0 })
     }
 
-    /// A time, limited to what 64 bits hold as nanoseconds. GNU tar writes those before 1970 in two's complement.
+    /// Seconds since 1970. GNU tar writes earlier times in two's complement.
     private static func seconds(_ field: ArraySlice<UInt8>) -> Int64 {
-        let seconds =
-            field.first == 0xff
+        field.first == 0xff
             ? field.suffix(8).reduce(Int64(0)) { $0 << 8 | Int64($1) }
             : Int64(clamping: Self.number(field) ?? 0)
-        return min(max(seconds, .min / 1_000_000_000), .max / 1_000_000_000)
     }
 
     /// Octal digits, or a binary number whose first bit is set (GNU tar). An empty field is 0.

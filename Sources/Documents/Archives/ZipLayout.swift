@@ -19,6 +19,9 @@ package struct ZipLayout: Sendable {
         }
     }
 
+    /// Changes whenever the same files give other bytes, so that no download resumes across that.
+    package static let version = 2
+
     package private(set) var files: [File] = []
     private var end: UInt64 = 0
     private var directoryBytes: UInt64 = 0
@@ -28,8 +31,9 @@ package struct ZipLayout: Sendable {
     private static let fixedHeaderBytes: UInt64 = 30
     private static let fixedRecordBytes: UInt64 = 46
     /// Sizes and places that don't fit into 32 bits; always written, so that lengths don't depend on them.
-    private static let headerExtraBytes: UInt64 = 20
-    private static let recordExtraBytes: UInt64 = 28
+    private static let headerExtraBytes: UInt64 = 20 + timestampBytes
+    private static let recordExtraBytes: UInt64 = 28 + timestampBytes
+    private static let timestampBytes: UInt64 = 9
     /// The end of the directory in both of its forms, and what leads from one to the other.
     private static let closingBytes: UInt64 = 56 + 20 + 22
 
@@ -62,6 +66,7 @@ package struct ZipLayout: Sendable {
         writer.write(UInt16(16))
         writer.write(file.entry.sizeBytes)
         writer.write(file.entry.sizeBytes)
+        Self.writeTimestamp(of: file.entry, into: &writer)
         return writer.bytes
     }
 
@@ -98,8 +103,23 @@ package struct ZipLayout: Sendable {
     private static let madeBy: UInt16 = 3 << 8 | neededVersion
     private static let neededVersion: UInt16 = 45
 
+    /// The entry's path, safe to extract on Windows. There a backslash separates names, `C:` names a
+    /// drive, and `.. ` is `..`. These characters become their fullwidth forms, as in rclone.
     private static func name(of entry: ArchiveEntry) -> [UInt8] {
-        Array(entry.path.utf8) + (entry.kind == .folder ? [UInt8(ascii: "/")] : [])
+        var path: [UInt8] = []
+        for name in entry.path.splitBytes(separator: "/") {
+            if !path.isEmpty { path.append(UInt8(ascii: "/")) }
+            let isDots = name.utf8.allSatisfy { $0 == UInt8(ascii: ".") || $0 == UInt8(ascii: " ") }
+            for byte in name.utf8 {
+                switch byte {
+                case UInt8(ascii: "\\"): path += "\u{FF3C}".utf8
+                case UInt8(ascii: ":") where path.count == 1: path += "\u{FF1A}".utf8
+                case UInt8(ascii: ".") where isDots: path += "\u{FF0E}".utf8
+                default: path.append(byte)
+                }
+            }
+        }
+        return entry.kind == .folder ? path + [UInt8(ascii: "/")] : path
     }
 
     private static func writeRecord(_ file: File, into writer: inout ByteWriter) {
@@ -129,6 +149,15 @@ package struct ZipLayout: Sendable {
         writer.write(file.entry.sizeBytes)
         writer.write(file.entry.sizeBytes)
         writer.write(file.start)
+        Self.writeTimestamp(of: file.entry, into: &writer)
+    }
+
+    /// Info-ZIP's "extended timestamp", in UTC. Readers take the MS-DOS time for their local time.
+    private static func writeTimestamp(of entry: ArchiveEntry, into writer: inout ByteWriter) {
+        writer.write(UInt16(0x5455))
+        writer.write(UInt16(5))
+        writer.write(UInt8(1))
+        writer.write(UInt32(clamping: entry.modifiedSeconds))
     }
 
     /// The version that a reader needs, the flag for names in UTF-8, no compression, the time and the checksum.
@@ -142,11 +171,10 @@ package struct ZipLayout: Sendable {
         writer.write(file.crc32)
     }
 
-    /// In the words of MS-DOS, which has no years before 1980 and after 2107.
+    /// The MS-DOS date and time, clamped to the years 1980 to 2107.
     private static func time(of entry: ArchiveEntry) -> (date: UInt16, time: UInt16) {
-        let at = CalendarTime(
-            Timestamp(milliseconds: min(max(entry.modifiedSeconds, 0), 1 << 40) * 1_000))
-        guard (1980...2107).contains(at.year) else { return (1 << 5 | 1, 0) }
+        let seconds = min(max(entry.modifiedSeconds, 315_532_800), 4_354_819_199)
+        let at = CalendarTime(Timestamp(milliseconds: seconds * 1_000))
         let date = UInt16(at.year - 1980) << 9 | UInt16(at.month) << 5 | UInt16(at.day)
         let time = UInt16(at.hour) << 11 | UInt16(at.minute) << 5 | UInt16(at.second / 2)
         return (date, time)

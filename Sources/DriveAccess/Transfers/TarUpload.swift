@@ -33,6 +33,8 @@ package struct TarUpload: Sendable {
     package enum Reason: Equatable, Sendable {
         /// A drive has files, folders and symbolic links, with names in UTF-8 of 1 to 255 bytes.
         case impossible
+        /// The archive doesn't have the entry as a plain file, folder or symbolic link.
+        case skipped(TarReader.SkipReason)
         /// A drive takes the names for the same. What the file had before is kept as a version.
         case replaced(ItemName)
         case fault(DriveFault)
@@ -150,15 +152,17 @@ package struct TarUpload: Sendable {
             switch step {
             case .next: continue
             case .entry(let entry): return entry
-            case .end: return nil
+            case .end:
+                try await body.checkPadding()
+                return nil
             case .readDetails(let count):
                 let details = try await body.read(count)
                 try await body.skip(Self.padding(after: UInt64(count)))
                 do throws(TarReader.Fault) { try reader.read(details: details) } catch {
                     throw Fault(error)
                 }
-            case .skip(let path, let size):
-                report.add(path, .impossible)
+            case .skip(let path, let size, let reason):
+                report.add(path, .skipped(reason))
                 try await body.skip(size)
                 try await body.skip(Self.padding(after: size))
             }
@@ -187,7 +191,6 @@ package struct TarUpload: Sendable {
             upload.makesFolders = true
             if entry.kind == .file { upload.stated.sizeBytes = entry.sizeBytes }
             upload.details = entry.details
-            upload.attributes = Self.attributes(of: path)
             let stored = try await self.drives.store(
                 body, upload, on: self.loop, deadline: deadline)
             let isOther = stored.item.name != path.names.last
@@ -208,13 +211,7 @@ package struct TarUpload: Sendable {
         else { return nil }
         var file = FileBatch.File(bytes, to: path)
         file.details = entry.details
-        file.attributes = Self.attributes(of: path)
         return file
-    }
-
-    private static func attributes(of path: ItemPath) -> ObjectAttributes {
-        ObjectAttributes(
-            contentType: path.names.last.flatMap { MediaType.of(fileName: $0.description) })
     }
 
     private func store(_ batch: Batch) async -> [Stored] {
@@ -287,6 +284,8 @@ private final class BlockBody {
     private var start = 0
 
     private static let pieceBytes = 256 << 10
+    /// tar pads an archive to its record size, which is 10 KiB by default.
+    private static let maxPaddingBytes = 16 << 20
 
     init(_ source: any BodySource) { self.source = source }
 
@@ -311,6 +310,21 @@ private final class BlockBody {
     func skip(_ count: UInt64) async throws(TarUpload.Fault) {
         var left = count
         while left > 0 { left -= UInt64(try await self.some(upTo: Int(clamping: left)).count) }
+    }
+
+    /// Throws if more than zeros follow the end of the archive, as in two concatenated archives.
+    func checkPadding() async throws(TarUpload.Fault) {
+        var count = 0
+        while count < Self.maxPaddingBytes {
+            let part: ArraySlice<UInt8>
+            do throws(BodyFault) { part = try await self.next(upTo: Self.pieceBytes) } catch {
+                throw .body(error)
+            }
+            if part.isEmpty { return }
+            guard part.allSatisfy({ $0 == 0 }) else { break }
+            count += part.count
+        }
+        throw .malformed("more data follows the end of the archive")
     }
 
     private func some(upTo limit: Int) async throws(TarUpload.Fault) -> ArraySlice<UInt8> {

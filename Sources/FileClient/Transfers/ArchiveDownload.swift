@@ -92,7 +92,7 @@ struct ArchiveDownload {
                 do throws(TarReader.Fault) { try reader.read(details: details) } catch {
                     throw .broken
                 }
-            case .skip(_, let size):
+            case .skip(_, let size, _):
                 try await body.skip(size)
                 try await body.skip(UInt64(TarWriter.padding(after: size).count))
             }

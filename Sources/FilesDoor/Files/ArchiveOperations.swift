@@ -45,7 +45,10 @@ enum ArchiveOperations {
 
     private static func detail(of reason: TarUpload.Reason) -> String {
         switch reason {
-        case .impossible:
+        case .skipped(.sparseFile):
+            "Sparse files are not supported. Run tar without --sparse, or bsdtar with --no-read-sparse"
+        case .skipped(.hardLink): "Hard links are not supported. Run tar with --hard-dereference"
+        case .impossible, .skipped(.unsupportedType), .skipped(.invalidName):
             "A drive has files, folders and symbolic links, with names in UTF-8 of 1 to 255 bytes, "
                 + "at most \(CatalogLimits.itemDepth) levels deep"
         case .replaced(let name):
