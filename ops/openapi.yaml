@@ -1000,7 +1000,7 @@ paths:
         default: {description: A problem, without its document}
     put:
       summary: Store everything that is in a tar archive below a folder
-      description: What can't be stored is reported, and everything else is stored.
+      description: What can't be stored is reported, such as sparse files and hard links. Everything else is stored.
       requestBody:
         required: true
         content:

@@ -22,7 +22,8 @@ package struct DAVDoor: Sendable {
             path.starts(with: $0)
                 && (path.count == $0.count || path[path.startIndex + $0.count] == 0x2f)
         }
-        guard isOurs, !head.fields.contains("access-control-request-method") else { return false }
+        guard isOurs || Self.isProbe(head), !head.fields.contains("access-control-request-method")
+        else { return false }
         if let query = head.query {
             let names = QueryParameter.split(query).map {
                 String(decoding: $0.name, as: UTF8.self).lowercased()
@@ -32,6 +33,11 @@ package struct DAVDoor: Sendable {
             }
         }
         return head.fields.text("authorization")?.hasPrefix("AWS") != true
+    }
+
+    /// Windows asks for `OPTIONS /` without credentials before it mounts any path of a server.
+    private static func isProbe(_ head: RequestHead) -> Bool {
+        head.method == .options && head.path.elementsEqual("/".utf8)
     }
 
     let drives: DriveAccess
@@ -81,6 +87,7 @@ package struct DAVDoor: Sendable {
 
     package func respond(to exchange: DoorExchange) async {
         do throws(DAVProblem) {
+            if Self.isProbe(exchange.head) { return await Self.describe(exchange) }
             if try await ClientCalls.answerStranger(exchange) { return }
             if try await self.logins.answer(exchange) { return }
             if PushConnection.isWanted(by: exchange.head) {

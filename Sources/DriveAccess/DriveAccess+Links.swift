@@ -65,17 +65,15 @@ extension DriveAccess {
         return record
     }
 
-    /// Counts a download, if the link limits their number. False if it was used as often as it may.
+    /// Counts a step of a download against the link's limit. Returns false if it would exceed it.
     ///
-    /// - Parameters:
-    ///   - ticket: the same for all requests of one download.
-    ///   - goesOn: whether the client has a first part already.
+    /// - Parameter sizeBytes: The size of the whole file or archive.
     package func count(
-        _ ticket: UInt64, goesOn: Bool, by link: DriveLink, deadline: Instant
+        _ step: CountDownload.Step, of ticket: DownloadTicket, sizeBytes: UInt64,
+        by link: DriveLink, deadline: Instant
     ) async throws(DriveFault) -> Bool {
-        guard link.terms.mostDownloads != nil else { return true }
         let count = CountDownload(
-            ticket, goesOn: goesOn, by: link.token, in: link.item.drive.slot)
+            step, of: ticket, sizeBytes: sizeBytes, by: link.token, in: link.item.drive.slot)
         return try await self.submit(count, deadline: deadline) == .downloadCounted
     }
 

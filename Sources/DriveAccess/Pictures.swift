@@ -50,7 +50,7 @@ extension Item {
 
     /// Whether a client should ask for a small picture of the file.
     package var mayHavePicture: Bool {
-        self.file?.head.attributes.contentType.map(Self.pictureTypes.contains) ?? false
+        self.mediaType.map(Self.pictureTypes.contains) ?? false
     }
 }
 

@@ -46,6 +46,11 @@ package final class EdgeNode: Sendable {
     ) {
         self.settings = settings
         self.logger = logger
+        if MediaTypes.system.isEmpty {
+            logger.warning(
+                "files have no media types: install the package media-types",
+                ["path": MediaTypes.systemPath])
+        }
         let authenticator = RequestAuthenticator(
             environment: environment, source: cluster, clock: cluster.clock)
         let drives = DriveAccess(access)

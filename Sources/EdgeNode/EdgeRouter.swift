@@ -84,6 +84,11 @@ final class EdgeRouter: HTTPResponder {
             refusal.retryAfterSeconds = seconds
             return await self.refuse(refusal, visit, door)
         }
+        // Only buckets store a content coding with the bytes, and nothing decodes one.
+        if [.files, .page, .dav].contains(door), visit.head.hasContentEncoding {
+            visit.extendFields { $0.addChecked("Accept-Encoding", "identity") }
+            return await self.refuse(.encodedContent, visit, door)
+        }
         // Only buckets have rules for pages of other origins.
         if door == .files { return await self.files.respond(to: visit) }
         if door == .page { return await self.page.respond(to: visit) }

@@ -44,6 +44,7 @@ package struct FilesDoor: Sendable {
             return
         }
         do throws(Problem) {
+            let document = try await Self.takeTokenFromBody(of: exchange)
             let signedIn = try await solving { () throws(Refusal) in
                 try await self.people.person(asking: exchange.head, deadline: exchange.deadline)
             }
@@ -62,12 +63,26 @@ package struct FilesDoor: Sendable {
                     .forbidden, "forbidden",
                     "A session with a scope can't do this. Sign in without a scope")
             }
-            let request = try FilesRequest(
+            var request = try FilesRequest(
                 exchange, self.drives, self.accounts, self.people, signedIn, signer, captures)
+            request.receivedDocument = document
             try await route.operation(request)
         } catch {
             await self.refuse(error, exchange)
         }
+    }
+
+    /// Authenticates a textbook call by the `auth_token` in its body. Returns the body if it was read.
+    private static func takeTokenFromBody(
+        of exchange: DoorExchange
+    ) async throws(Problem) -> FilesDocument? {
+        guard FilesRoute.mayHaveTokenInBody(exchange.head) else { return nil }
+        let document = try await FilesRequest.readDocument(
+            of: exchange, limitBytes: ReferenceOperations.documentLimitBytes)
+        // Without a token, a cookie must not open these calls.
+        guard let token = try document.text("auth_token") else { throw .notSignedIn }
+        exchange.addBearerToken(token)
+        return document
     }
 
     private static let uploadsPrefix = Array("/v1/uploads/".utf8)

@@ -22,6 +22,8 @@ struct FilesRequest {
     let signer: Subject?
     /// What stood in the path for each `{}` of the route, decoded.
     let captures: [String]
+    /// The JSON body, if it was read before the operation began.
+    var receivedDocument: FilesDocument?
     private let query: [(name: String, value: String)]
 
     init(
@@ -181,14 +183,21 @@ struct FilesRequest {
     func document(
         limitBytes: Int = FilesRequest.documentLimitBytes
     ) async throws(Problem) -> FilesDocument {
+        if let receivedDocument { return receivedDocument }
+        return try await Self.readDocument(of: self.exchange, limitBytes: limitBytes)
+    }
+
+    static func readDocument(
+        of exchange: DoorExchange, limitBytes: Int
+    ) async throws(Problem) -> FilesDocument {
         // Pages of other sites can send other types without asking first.
-        let type = self.exchange.head.fields.text("content-type")?.lowercased() ?? ""
+        let type = exchange.head.fields.text("content-type")?.lowercased() ?? ""
         guard type.isEmpty || type.hasPrefix("application/json") else {
             throw Problem(
                 .unsupportedMediaType, "wrong-type", "The body must be application/json",
                 field: "Content-Type")
         }
-        let body = ExchangeBody(self.exchange, limitBytes: UInt64(limitBytes))
+        let body = ExchangeBody(exchange, limitBytes: UInt64(limitBytes))
         var bytes: [UInt8] = []
         while true {
             let next: [UInt8]

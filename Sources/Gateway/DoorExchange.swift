@@ -22,6 +22,8 @@ package final class DoorExchange {
     package private(set) var status: Status?
     package private(set) var receivedBytes: UInt64 = 0
     package private(set) var sentBytes: UInt64 = 0
+    /// `sentBytes`, plus the bytes of a write that failed, some of which may have arrived.
+    package private(set) var offeredBytes: UInt64 = 0
     /// For the log: why the request was refused or its response cut.
     package private(set) var cause: String?
 
@@ -29,6 +31,9 @@ package final class DoorExchange {
     package var pace: ((Int) -> Duration?)?
     /// Whether the client may have the rest of an object, asked before each piece. Nil: it may.
     package var mayGoOn: (() async -> Bool)?
+
+    /// Called before a response with stored bytes begins. Returns a refusal to prevent it.
+    package var admitDownload: ((PlannedDownload) async -> Refusal?)?
 
     /// What the fields of an object's response take.
     private static let usualFieldBytes = 640
@@ -92,6 +97,14 @@ package final class DoorExchange {
     /// Adds the `x-amz-` parameters of the URL as headers, after its signature was verified.
     func addSignedParameters() throws(Refusal) {
         self.head = try self.head.addingSignedParameters()
+    }
+
+    /// Continues as if the request had sent a token from its body in `Authorization`. A token that
+    /// can't be a header's value is ignored.
+    package func addBearerToken(_ token: String) {
+        guard token.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else { return }
+        let header = (name: Array("authorization".utf8), value: Array("Bearer \(token)".utf8))
+        self.head = self.head.adding([header]) ?? self.head
     }
 
     /// Adds fields to every response to this request, errors included.
@@ -263,6 +276,7 @@ package final class DoorExchange {
 
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeFault) {
         let count = UInt64(bytes.count)
+        self.offeredBytes += count
         try await self.exchange.write(bytes)
         self.sentBytes += count
         await self.moved(Int(clamping: count))

@@ -22,10 +22,8 @@ package enum FileResponse {
         }
         var response = ObjectResponse()
         response.ranges = .several
-        // What people have stored must never run as a script of this origin.
-        response.overrides = [
-            ("content-security-policy", "sandbox"), ("cache-control", "private, no-cache"),
-        ]
+        response.policy = .noScripts
+        response.overrides = [("cache-control", "private, no-cache")]
         if isDownload {
             let name = String(decoding: PercentCoding.encode(found.item.name.utf8), as: UTF8.self)
             response.overrides.append(
@@ -33,16 +31,19 @@ package enum FileResponse {
         }
         var head = object.head
         var modified = head.modified
+        response.changed = head.modified
         if let latest = found.item.file, latest.head.version == head.version {
             head = head.with(latest.details)
             // As WebDAV lists it (RFC 4918 §15.7). Sync clients give it to the file that they save.
             modified = stated ?? found.item.modified
+            response.changed = found.item.updated
         }
         let reading = LiveReading(
             DriveItem(found.item.number, in: drive), by: subject, link, drives)
         exchange.mayGoOn = { await reading.mayGoOn() }
         try await response.serve(
-            FoundObject(head.with(tag, modified: modified), object.manifest), in: drive,
+            FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
+            in: drive,
             of: drives.bytes, to: exchange)
     }
 }

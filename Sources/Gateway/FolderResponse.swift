@@ -1,4 +1,5 @@
 import Catalog
+import Documents
 import DriveAccess
 import HTTPSyntax
 import IORuntime
@@ -27,7 +28,7 @@ package enum FolderResponse {
             )
         }
         let size = archive.sizeBytes
-        let tag = "\"\(folder.item.number)-\(folder.item.change)-zip\""
+        let tag = "\"\(folder.item.number)-\(folder.item.change)-zip\(ZipLayout.version)\""
         var fields = self.fields("application/zip", "\(name).zip", exchange)
         fields.addChecked("ETag", tag)
         fields.addChecked("Accept-Ranges", "bytes")
@@ -41,6 +42,8 @@ package enum FolderResponse {
         if exchange.head.method == .head {
             return exchange.respondToHead(status, fields, length: length)
         }
+        let download = PlannedDownload(.one(range), etag: tag, sizeBytes: size)
+        if let refusal = await exchange.admitDownload?(download) { throw refusal }
         archive.restrict(to: range)
         try await exchange.stream(status, fields, lengthBytes: length) { () throws(Refusal) in
             do throws(DriveFault) { return try await archive.next() } catch {

@@ -24,6 +24,11 @@ package struct ObjectResponse {
     /// The part that the client wants, of those that the object was written in; nil: all.
     package var part: PartNumber?
 
+    /// What the content may do in a browser, unless the host names its bucket.
+    package var policy = ContentPolicy.isolatedScripts
+    /// The server's time of the last change, if a client can choose the date in `Last-Modified`.
+    package var changed: Timestamp?
+
     package init() {}
 
     /// Answers the request, or throws why not.
@@ -144,28 +149,31 @@ package struct ObjectResponse {
         }
         let plan = try ReadPlan(
             exchange.head.method, exchange.head.fields, head, ranges: self.ranges,
-            part: part?.range)
+            part: part?.range, changed: self.changed)
         var fields = exchange.makeFields()
-        self.addSandbox(for: self.contentType(of: head), exchange, to: &fields)
+        let policy = exchange.bucketPrefix.isEmpty ? self.policy : .unrestricted
+        let type = policy.contentType(for: self.contentType(of: head), request: exchange.head)
+        func addSandbox(for type: String) {
+            guard let sandbox = policy.sandbox(for: type) else { return }
+            fields.addChecked("Content-Security-Policy", sandbox)
+        }
         if let part {
             if let count = part.partCount { fields.add("x-amz-mp-parts-count", number: count) }
             part.checksums.add(to: &fields, withType: part.partCount == nil)
         }
+        let body: OutgoingRanges
+        var bodyType = type
         switch plan {
-        case .whole:
-            self.describe(head, isWhole: part == nil, in: &fields)
-            return Begun(status: .ok, fields: fields, body: .one(0..<head.size))
+        case .whole: body = .one(0..<head.size)
         case .partial(let range):
-            self.describe(head, isWhole: false, in: &fields)
             fields.add(.bytes(range, size: head.size))
-            return Begun(status: .partialContent, fields: fields, body: .one(range))
+            body = .one(range)
         case .several(let ranges):
-            let body = MultipartRanges(
-                ranges, of: head.size, contentType: self.contentType(of: head),
-                boundary: "holdfast-\(exchange.id.text)")
-            self.describe(head, isWhole: false, in: &fields, contentType: body.contentType)
-            return Begun(status: .partialContent, fields: fields, body: .several(body))
+            let parts = MultipartRanges(
+                ranges, of: head.size, contentType: type, boundary: "holdfast-\(exchange.id.text)")
+            (body, bodyType) = (.several(parts), parts.contentType)
         case .notModified:
+            addSandbox(for: type)
             self.addValidators(of: head, to: &fields)
             self.addVersion(of: head, to: &fields)
             self.addStored(
@@ -182,31 +190,12 @@ package struct ObjectResponse {
             refusal.details = [.init("ActualObjectSize", "\(head.size)")]
             throw refusal
         }
-    }
-
-    /// Keeps the scripts of stored pages away from the web page, where people are signed in. A host that names the bucket
-    /// is another origin, so pages there may do everything.
-    private func addSandbox(
-        for contentType: String, _ exchange: DoorExchange, to fields: inout FieldBlock
-    ) {
-        guard exchange.bucketPrefix.isEmpty, Self.mayRunScripts(contentType),
-            !self.overrides.contains(where: { $0.name == "content-security-policy" })
-        else { return }
-        fields.addChecked(
-            "Content-Security-Policy",
-            "sandbox allow-scripts allow-forms allow-popups allow-downloads")
-    }
-
-    /// Whether "html", "xml" or "xsl" is in a type. Every hot link comes here, so the bytes are compared.
-    private static func mayRunScripts(_ contentType: String) -> Bool {
-        var lastThree: UInt32 = 0
-        for byte in contentType.utf8 {
-            lastThree = (lastThree << 8 | UInt32(byte | 0x20)) & 0xff_ffff
-            if lastThree == 0x746d6c || lastThree == 0x786d6c || lastThree == 0x78736c {
-                return true
-            }
-        }
-        return false
+        let download = PlannedDownload(body, etag: head.entityTag.text, sizeBytes: head.size)
+        if let refusal = await exchange.admitDownload?(download) { throw refusal }
+        addSandbox(for: bodyType)
+        self.describe(
+            head, isWhole: plan == .whole && part == nil, in: &fields, contentType: bodyType)
+        return Begun(status: plan == .whole ? .ok : .partialContent, fields: fields, body: body)
     }
 
     private func addValidators(of head: ObjectHead, to fields: inout FieldBlock) {
@@ -236,15 +225,13 @@ package struct ObjectResponse {
     }
 
     /// The fields of a 200 or 206.
-    ///
-    /// - Parameter contentType: of the body, if it differs from the object's.
-    func describe(
-        _ head: ObjectHead, isWhole: Bool, in fields: inout FieldBlock, contentType: String? = nil
+    private func describe(
+        _ head: ObjectHead, isWhole: Bool, in fields: inout FieldBlock, contentType: String
     ) {
         self.addValidators(of: head, to: &fields)
         self.addVersion(of: head, to: &fields)
         fields.addChecked("Accept-Ranges", "bytes")
-        fields.addChecked("Content-Type", contentType ?? self.contentType(of: head))
+        fields.addChecked("Content-Type", contentType)
         self.addStored(head.attributes.headers, to: &fields)
         for field in head.attributes.metadata {
             fields.addChecked("x-amz-meta-\(field.name)", field.value)

@@ -24,10 +24,12 @@ package enum ReadPlan: Equatable, Sendable {
     /// Throws for a condition that cannot be read, since the client may depend on it. Ignores a
     /// field that is no range.
     ///
-    /// - Parameter part: the range of the part that the client names; nil: it names none.
+    /// - Parameters:
+    ///   - part: the range of the part that the client names; nil: it names none.
+    ///   - changed: See `ObjectResponse.changed`.
     package init(
         _ method: Method, _ fields: Fields, _ head: ObjectHead, ranges: RangeSupport = .single,
-        part: Range<UInt64>? = nil
+        part: Range<UInt64>? = nil, changed: Timestamp? = nil
     ) throws(Refusal) {
         guard let conditions = Conditions(fields) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
@@ -37,7 +39,8 @@ package enum ReadPlan: Equatable, Sendable {
             self = .whole
             return
         }
-        let current = try Validators(of: head)
+        var current = try Validators(of: head)
+        if let changed { current = Validators(etag: current.etag, changed: changed) }
         switch conditions.verdict(for: method, current: current) {
         case .notModified: self = .notModified
         case .failed: self = .preconditionFailed

@@ -1,5 +1,6 @@
 import Catalog
 import ClusterClient
+import HTTPSyntax
 import ObjectAccess
 
 extension Refusal {
@@ -20,6 +21,7 @@ extension Refusal {
         case .bucketTaken: self.init(.bucketTaken)
         case .preconditionFailed: self.init(.preconditionFailed)
         case .forbidden: self.init(.forbidden)
+        case .encodedContent: self = .encodedContent
         case .unusablePath(let reason): self.init(.invalidArgument, "This is a drive: \(reason)")
         case .bodyMismatch(.sha256): self.init(.wrongSignedDigest)
         case .bodyMismatch(.md5), .bodyMismatch(.crc32), .bodyMismatch(.crc32c),
@@ -58,4 +60,11 @@ extension Refusal {
             self.init(.internalError, cause: reason)
         }
     }
+}
+
+extension Refusal {
+    /// For an upload into a drive that has a `Content-Encoding` (RFC 9110 §15.5.16).
+    package static let encodedContent = Refusal(
+        .invalidRequest, status: .unsupportedMediaType,
+        "Drives don't accept Content-Encoding. Send the file uncompressed")
 }

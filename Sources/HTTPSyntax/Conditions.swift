@@ -5,9 +5,21 @@ package struct Validators: Equatable, Sendable {
     package var etag: ETag
     package var lastModified: Timestamp
 
+    /// Whether `If-Modified-Since` must name `lastModified` exactly to get 304.
+    fileprivate var needsExactDate = false
+
     package init(etag: ETag, lastModified: Timestamp) {
         self.etag = etag
         self.lastModified = lastModified
+    }
+
+    /// For a file whose `Last-Modified` a client can choose. New content may have the same or an
+    /// earlier date, so conditions use the server's time, and a later date proves nothing.
+    ///
+    /// - Parameter changed: When the server last changed the file.
+    package init(etag: ETag, changed: Timestamp) {
+        self.init(etag: etag, lastModified: changed)
+        self.needsExactDate = true
     }
 }
 
@@ -22,9 +34,9 @@ package struct Conditions: Equatable, Sendable {
     /// The value of `If-Range` (RFC 9110 §13.1.5).
     package enum RangeValidator: Equatable, Sendable {
         case tag(ETag)
-        case date(Timestamp)
-        /// Neither, so that it matches nothing, and the whole representation is sent.
-        case malformed
+        /// A date, or malformed. It matches nothing: two versions can have the same date, so a date
+        /// is no strong validator (RFC 9110 §8.8.2.2).
+        case other
     }
 
     package enum Verdict: Equatable, Sendable {
@@ -57,13 +69,7 @@ package struct Conditions: Equatable, Sendable {
         self.modifiedSince = fields.first("if-modified-since").flatMap(HTTPDate.parse)
         self.unmodifiedSince = fields.first("if-unmodified-since").flatMap(HTTPDate.parse)
         if let value = fields.first("if-range") {
-            if let date = HTTPDate.parse(value) {
-                self.rangeValidator = .date(date)
-            } else if let tag = ETag.parse(value) {
-                self.rangeValidator = .tag(tag)
-            } else {
-                self.rangeValidator = .malformed
-            }
+            self.rangeValidator = ETag.parse(value).map { .tag($0) } ?? .other
         }
     }
 
@@ -78,7 +84,8 @@ package struct Conditions: Equatable, Sendable {
         if let noneMatch = self.noneMatch {
             if noneMatch.matchesWeakly(current?.etag) { return reads ? .notModified : .failed }
         } else if reads, let limit = self.modifiedSince, let current {
-            if current.lastModified.seconds <= limit.seconds { return .notModified }
+            let (time, limit) = (current.lastModified.seconds, limit.seconds)
+            if current.needsExactDate ? time == limit : time <= limit { return .notModified }
         }
         return .proceed
     }
@@ -89,8 +96,7 @@ package struct Conditions: Equatable, Sendable {
         switch self.rangeValidator {
         case nil: true
         case .tag(let tag): tag.matchesStrongly(current.etag)
-        case .date(let date): date.seconds == current.lastModified.seconds
-        case .malformed: false
+        case .other: false
         }
     }
 }

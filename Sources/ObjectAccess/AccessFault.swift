@@ -21,6 +21,8 @@ package enum AccessFault: Error, Equatable, Sendable {
     case forbidden
     /// A drive can't have a file of this path, for this reason.
     case unusablePath(String)
+    /// An upload into a drive has a `Content-Encoding`. Drives store files as they are.
+    case encodedContent
     /// The body does not match what the client stated of it.
     case bodyMismatch(StatedDigest)
     /// The body is shorter or longer than the client stated.

@@ -1,4 +1,5 @@
 import Catalog
+import ObjectAccess
 import Primitives
 
 /// What kind of file something is: its icon, and how a page behind a link shows it. The main page decides the same in
@@ -11,7 +12,7 @@ struct FileKind {
     var view: View?
 
     private static let images: Set<Substring> = [
-        "png", "jpeg", "gif", "webp", "avif", "svg+xml", "bmp", "x-icon",
+        "png", "jpeg", "gif", "webp", "avif", "svg+xml", "bmp", "vnd.microsoft.icon",
     ]
     private static let videos: Set<Substring> = ["mp4", "webm", "ogg", "quicktime"]
     private static let texts: Set<Substring> = [
@@ -38,7 +39,7 @@ struct FileKind {
         self =
             item.isFolder
             ? Self("folder")
-            : Self(name: item.name.description, type: item.file?.head.attributes.contentType ?? "")
+            : Self(name: item.name.description, type: item.mediaType ?? "")
     }
 
     private init(name: String, type: String) {

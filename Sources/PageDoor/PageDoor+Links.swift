@@ -60,10 +60,6 @@ extension PageDoor {
         "This link has ended, or a part of its address is missing. Ask the person who sent it for a new one"
     )
 
-    private static let usedUp = Refusal(
-        .forbidden,
-        "This link has reached its download limit. Ask the person who sent it for another")
-
     private func asking<Value>(
         _ work: () async throws(DriveFault) -> Value
     ) async throws(Refusal) -> Value {
@@ -89,7 +85,10 @@ extension PageDoor {
         let isBrowser = exchange.head.fields.text("accept")?.contains("text/html") == true
         let query = exchange.head.query.map { String(decoding: $0, as: UTF8.self) }
         if query?.hasPrefix("archive") == true, found.item.isFolder {
-            return try await self.sendArchive(of: found.place, opened, exchange)
+            return try await self.countingDownload(by: link, exchange) { () async throws(Refusal) in
+                try await FolderResponse.serveZip(
+                    of: found.place, in: drive, for: subject, self.drives, to: exchange)
+            }
         }
         // A preview shows what is in the file, so there is none where downloads are counted.
         let hasPreview = link.terms.mostDownloads == nil
@@ -97,11 +96,11 @@ extension PageDoor {
             return try await self.sendPicture(of: found.item, opened, exchange)
         }
         if !found.item.isFolder, !isBrowser || query != nil {
-            try await self.countDownload(link, query ?? "", at: exchange)
-            if exchange.status != nil { return }
-            return try await FileResponse.serve(
-                found, in: drive, for: subject, of: self.drives, by: link, to: exchange,
-                isDownload: query?.hasPrefix("show") != true)
+            return try await self.countingDownload(by: link, exchange) { () async throws(Refusal) in
+                try await FileResponse.serve(
+                    found, in: drive, for: subject, of: self.drives, by: link, to: exchange,
+                    isDownload: query?.hasPrefix("show") != true)
+            }
         }
         // Downloads that have begun may continue above. Every button of a page would fail.
         guard !link.isUsedUp || link.terms.role == .editor else { throw Self.usedUp }
@@ -186,9 +185,7 @@ extension PageDoor {
             throw Refusal(.noSuchKey, "No small picture can be made of this file")
         }
         var response = ObjectResponse()
-        response.overrides = [
-            ("content-security-policy", "sandbox"), ("cache-control", "private, max-age=86400"),
-        ]
+        response.overrides = [("cache-control", "private, max-age=86400")]
         try await response.serve(picture, in: drive, of: self.drives.bytes, to: exchange)
     }
 
@@ -197,47 +194,6 @@ extension PageDoor {
         fields.addChecked("Cache-Control", "private, no-cache")
         fields.addChecked("Content-Type", "text/html; charset=utf-8")
         await exchange.respond(.ok, fields, body: page)
-    }
-
-    // MARK: Downloads
-
-    private static let ticketMark = "&ticket="
-
-    /// Counts a download, if the link limits their number. Sends the client to an address with a ticket first, so that it
-    /// can go on with the same download.
-    private func countDownload(
-        _ link: DriveLink, _ query: String, at exchange: DoorExchange
-    ) async throws(Refusal) {
-        guard link.terms.mostDownloads != nil, exchange.head.method != .head else { return }
-        let words = query.split(separator: "&").map(String.init)
-        let ticket = words.first { $0.hasPrefix("ticket=") }.flatMap {
-            UInt64($0.dropFirst("ticket=".count), radix: 16)
-        }
-        guard let ticket else {
-            let random = Hex.encode(self.drives.environment.randomBytes(8))
-            let path = String(decoding: exchange.path, as: UTF8.self)
-            let start = words.first ?? "download"
-            return await Self.redirect(to: "\(path)?\(start)\(Self.ticketMark)\(random)", exchange)
-        }
-        // A ticket is good for one file.
-        let download = StableHash.of(Array(exchange.head.path) + Array("\(ticket)".utf8))
-        let range = exchange.head.fields.text("range") ?? ""
-        let goesOn = range.hasPrefix("bytes=") && ("1"..."9").contains(range.dropFirst(6).prefix(1))
-        let isAllowed = try await self.asking { () async throws(DriveFault) in
-            try await self.drives.count(
-                download, goesOn: goesOn, by: link, deadline: exchange.deadline)
-        }
-        guard isAllowed else { throw Self.usedUp }
-    }
-
-    private func sendArchive(
-        of folder: LocatedItem, _ opened: DriveAccess.OpenedLink, _ exchange: DoorExchange
-    ) async throws(Refusal) {
-        let query = exchange.head.query.map { String(decoding: $0, as: UTF8.self) } ?? ""
-        try await self.countDownload(opened.link, query, at: exchange)
-        if exchange.status != nil { return }
-        try await FolderResponse.serveZip(
-            of: folder, in: opened.link.item.drive, for: opened.subject, self.drives, to: exchange)
     }
 
     // MARK: Uploads
@@ -303,7 +259,6 @@ extension PageDoor {
         var upload = DriveAccess.Upload(
             to: ItemPath(from: item.number, [name]), in: item.drive, by: opened.subject)
         upload.link = opened.link
-        upload.attributes.contentType = MediaType.of(fileName: text)
         do throws(DriveFault) {
             _ = try await self.drives.store(
                 file, upload, on: exchange.loop, deadline: exchange.deadline)

@@ -94,8 +94,14 @@ enum PageFiles {
         }
     }
 
+    /// Not by the system's table, so that the web app works without one.
     private static func type(of name: String) -> String {
-        let type = MediaType.of(fileName: name) ?? "application/octet-stream"
-        return type.hasBytePrefix("text/") ? "\(type); charset=utf-8" : type
+        switch name.fileExtension {
+        case "html": "text/html; charset=utf-8"
+        case "css": "text/css; charset=utf-8"
+        case "js": "text/javascript; charset=utf-8"
+        case "svg": "image/svg+xml"
+        default: "application/octet-stream"
+        }
     }
 }

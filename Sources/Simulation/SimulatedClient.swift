@@ -227,7 +227,7 @@ extension AccessFault {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .broken:
+            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .encodedContent, .broken:
             .wrong
         }
     }

@@ -145,7 +145,10 @@ enum DriveSamples {
             AnyCommand(
                 StorePicture(self.picture, of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(StorePicture(nil, of: ManifestID(rawValue: 9), in: drive)),
-            AnyCommand(CountDownload(77, goesOn: true, by: PeopleTests.token(5), in: ada.slot)),
+            AnyCommand(
+                CountDownload(
+                    .resume(lengthBytes: 3), of: DownloadTicket(77, content: 5), sizeBytes: 9,
+                    by: PeopleTests.token(5), in: ada.slot)),
             AnyCommand(self.changedLink),
             AnyCommand(OpenFileUpload(self.plan, to: path("Ä/d"), in: drive, by: subject)),
             AnyCommand(

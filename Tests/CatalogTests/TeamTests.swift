@@ -196,18 +196,24 @@ import Testing
         var create = CreateDriveLink(PeopleTests.token(1), to: path("a"), in: world.drive, by: ada)
         create.terms.mostDownloads = 2
         try world.change(create)
-        func count(_ ticket: UInt64, goesOn: Bool = false) throws -> CountDownload.Outcome {
+        func count(_ ticket: UInt64, _ step: CountDownload.Step, content: UInt64 = 7) throws -> Bool
+        {
             try world.send(
-                CountDownload(ticket, goesOn: goesOn, by: PeopleTests.token(1), in: ada.slot))
+                CountDownload(
+                    step, of: DownloadTicket(ticket, content: content), sizeBytes: 100,
+                    by: PeopleTests.token(1), in: ada.slot)) == .downloadCounted
         }
-        #expect(try count(1) == .downloadCounted)
-        #expect(try count(1, goesOn: true) == .downloadCounted)
-        #expect(try count(2) == .downloadCounted)
-        #expect(try count(3) == .downloadsUsedUp)
-        #expect(try count(1) == .downloadsUsedUp)
-        #expect(try count(1, goesOn: true) == .downloadCounted)
+        #expect(try count(1, .start(lengthBytes: 100)))
+        #expect(try count(1, .resume(lengthBytes: 60)))
+        #expect(try count(2, .start(lengthBytes: 100)))
+        #expect(try !count(3, .start(lengthBytes: 100)))
+        #expect(try !count(1, .start(lengthBytes: 1)))
+        #expect(try !count(1, .resume(lengthBytes: 1), content: 8))
+        #expect(try !count(1, .resume(lengthBytes: 41)))
+        #expect(try count(1, .refund(unsentBytes: 10)))
+        #expect(try count(1, .resume(lengthBytes: 41)))
         world.group.pass(.seconds(86_401))
         try world.group.open(client)
-        #expect(try count(1, goesOn: true) == .downloadsUsedUp)
+        #expect(try !count(2, .resume(lengthBytes: 1)))
     }
 }

@@ -69,7 +69,7 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
 
     @Test(arguments: [
         ("", true), ("If-Range: \"a\"", true), ("If-Range: \"b\"", false),
-        ("If-Range: W/\"a\"", false), ("If-Range: \(same)", true), ("If-Range: \(before)", false),
+        ("If-Range: W/\"a\"", false), ("If-Range: \(same)", false), ("If-Range: \(before)", false),
         ("If-Range: \"a", false),
     ])
     func `a range counts only for the state that it was meant for`(fields: String, counts: Bool)

@@ -2,24 +2,39 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Counts a download by a link whose number of downloads is limited. A download that was interrupted may go on for a day
-/// without being counted again.
+/// Counts a download by a link that has a download limit.
+///
+/// An interrupted download may resume for a day without being counted again. All its responses
+/// together may carry twice the size of the file, since bytes in flight are lost at each cut.
 package struct CountDownload: Command {
     package static let rules = CommandRules(
         tag: 82, scope: .dataGroups, proposer: .anyNode)
 
+    package enum Step: Equatable, Sendable {
+        /// A response of this length starts at the beginning. It is always counted.
+        case start(lengthBytes: UInt64)
+        /// A response of this length starts later. It is counted unless its ticket covers it.
+        case resume(lengthBytes: UInt64)
+        /// A response was cut before these bytes were sent. They return to its ticket.
+        case refund(unsentBytes: UInt64)
+    }
+
     package let token: SessionToken
     package let tokenSlot: Slot
-    /// Random. The client sends it with every request of the download.
-    package let ticket: UInt64
-    /// Whether the client has a first part already.
-    package let goesOn: Bool
+    package let ticket: DownloadTicket
+    /// The size of the whole file or archive.
+    package let sizeBytes: UInt64
+    package let step: Step
 
-    package init(_ ticket: UInt64, goesOn: Bool, by token: SessionToken, in slot: Slot) {
-        self.goesOn = goesOn
+    package init(
+        _ step: Step, of ticket: DownloadTicket, sizeBytes: UInt64, by token: SessionToken,
+        in slot: Slot
+    ) {
         self.token = token
         self.tokenSlot = slot
         self.ticket = ticket
+        self.sizeBytes = sizeBytes
+        self.step = step
     }
 
     package enum Outcome: UInt8, CommandOutcome {
@@ -37,45 +52,108 @@ package struct CountDownload: Command {
             return .noSuchLink
         }
         guard let most = link.terms.mostDownloads else { return .downloadCounted }
-        let known = link.downloads.last { $0.ticket == self.ticket }
-        if self.goesOn, let known, known.counted + CatalogLimits.downloadLifetime > entry.now {
-            return .downloadCounted
+        let known = link.downloads.lastIndex {
+            $0.ticket == self.ticket && $0.counted + CatalogLimits.downloadLifetime > entry.now
         }
-        guard link.downloads.count < most else { return .downloadsUsedUp }
-        link.downloads.append(CountedDownload(ticket: self.ticket, counted: entry.now))
+        let allowance = min(self.sizeBytes, .max / 2) * 2
+        switch (self.step, known) {
+        case (.refund(let bytes), let index?):
+            let remaining = min(link.downloads[index].remainingBytes, allowance)
+            link.downloads[index].remainingBytes = remaining + min(bytes, allowance - remaining)
+        case (.refund, nil): return .downloadCounted
+        case (.resume(let bytes), let index?) where bytes <= link.downloads[index].remainingBytes:
+            link.downloads[index].remainingBytes -= bytes
+        case (.start(let bytes), _), (.resume(let bytes), _):
+            guard link.downloads.count < most else { return .downloadsUsedUp }
+            link.downloads.append(
+                CountedDownload(
+                    ticket: self.ticket, counted: entry.now,
+                    remainingBytes: allowance - min(bytes, allowance)))
+        }
         try entry.slotRows.set(DriveLinkRows.self, key, to: link.encoded)
         return .downloadCounted
     }
 }
 
+/// Identifies the requests that belong to one download of one version of a file.
+package struct DownloadTicket: Equatable, Sendable {
+    /// Random. The client sends it with every request of the download.
+    package let number: UInt64
+    /// A hash of the ETag.
+    package let content: UInt64
+
+    package init(_ number: UInt64, content: UInt64) {
+        self.number = number
+        self.content = content
+    }
+}
+
 package struct CountedDownload: Equatable, Sendable {
-    package let ticket: UInt64
+    package let ticket: DownloadTicket
     package let counted: Timestamp
+    /// What further responses may carry without being counted.
+    package internal(set) var remainingBytes: UInt64
 }
 
 extension CountDownload: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.token)
         writer.write(self.tokenSlot.rawValue)
-        writer.write(self.ticket)
-        writer.write(self.goesOn)
+        writer.write(self.ticket.number)
+        writer.write(self.ticket.content)
+        writer.write(self.sizeBytes)
+        let (tag, bytes): (UInt8, UInt64) =
+            switch self.step {
+            case .start(let bytes): (0, bytes)
+            case .resume(let bytes): (1, bytes)
+            case .refund(let bytes): (2, bytes)
+            }
+        writer.write(tag)
+        writer.write(bytes)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let token = try SessionToken(from: &reader)
-        let slot = Slot(rawValue: try reader.read())
-        let ticket = try reader.read(UInt64.self)
-        self.init(ticket, goesOn: try reader.readBool(), by: token, in: slot)
+        self.token = try SessionToken(from: &reader)
+        self.tokenSlot = Slot(rawValue: try reader.read())
+        self.ticket = DownloadTicket(try reader.read(), content: try reader.read())
+        self.sizeBytes = try reader.read()
+        let offset = reader.offset
+        switch try reader.read(UInt8.self) {
+        case 0: self.step = .start(lengthBytes: try reader.read())
+        case 1: self.step = .resume(lengthBytes: try reader.read())
+        case 2: self.step = .refund(unsentBytes: try reader.read())
+        default: throw .invalid(field: "step", offset: offset)
+        }
     }
 }
 
 extension CountedDownload: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.ticket)
+        writer.write(self.ticket.number)
+        writer.write(self.ticket.content)
         writer.write(self.counted)
+        writer.write(self.remainingBytes)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.init(ticket: try reader.read(), counted: try reader.readTimestamp())
+        self.init(
+            ticket: DownloadTicket(try reader.read(), content: try reader.read()),
+            counted: try reader.readTimestamp(), remainingBytes: try reader.read())
+    }
+}
+
+/// A download in version 2 of a link's row. It still counts, but can't resume.
+struct CountedDownloadVersion2: WireMessage {
+    let download: CountedDownload
+
+    func encode(into writer: inout ByteWriter) {
+        writer.write(self.download.ticket.number)
+        writer.write(self.download.counted)
+    }
+
+    init(from reader: inout ByteReader) throws(FormatFault) {
+        self.download = CountedDownload(
+            ticket: DownloadTicket(try reader.read(), content: 0),
+            counted: try reader.readTimestamp(), remainingBytes: 0)
     }
 }

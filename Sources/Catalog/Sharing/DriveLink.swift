@@ -230,10 +230,12 @@ extension DeleteDriveLink: WireMessage {
 extension DriveLink: WireMessage {
     /// Version 2 adds the terms and the downloads at the end. A link for reading without a limit is written in version 1.
     private static let versionWithTerms: UInt8 = 2
+    /// Version 3 adds to each download its content and the bytes that it has left.
+    private static let versionWithByteCounts: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
         let hasTerms = self.terms != LinkTerms()
-        writer.write(hasTerms ? Self.versionWithTerms : 1)
+        writer.write(hasTerms ? Self.versionWithByteCounts : 1)
         writer.write(self.token)
         writer.write(self.item)
         writer.write(self.maker)
@@ -247,7 +249,7 @@ extension DriveLink: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: Self.versionWithTerms)
+        let version = try reader.readVersion(upTo: Self.versionWithByteCounts)
         self.init(
             token: try SessionToken(from: &reader), item: try DriveItem(from: &reader),
             maker: try PersonName(from: &reader),
@@ -259,7 +261,13 @@ extension DriveLink: WireMessage {
             password: try reader.readOptionalMessage())
         guard version >= Self.versionWithTerms else { return }
         self.terms = try LinkTerms(from: &reader)
-        self.downloads = try reader.readMessages(
-            field: "downloads", limit: CatalogLimits.downloadsPerLink)
+        let limit = CatalogLimits.downloadsPerLink
+        if version >= Self.versionWithByteCounts {
+            self.downloads = try reader.readMessages(field: "downloads", limit: limit)
+        } else {
+            let old: [CountedDownloadVersion2] = try reader.readMessages(
+                field: "downloads", limit: limit)
+            self.downloads = old.map(\.download)
+        }
     }
 }

@@ -87,9 +87,11 @@ struct BulkUpload {
         guard case .item(let drive, let item) = place.place, !place.isTreeRoot else {
             throw .notFound
         }
+        guard !ObjectAttributes.isEncoding(part.fields["content-encoding"] ?? "") else {
+            throw DAVProblem(Refusal.encodedContent)
+        }
         var upload = DriveAccess.Upload(to: item, in: drive, by: self.request.subject)
         upload.precondition = .absent
-        upload.attributes.contentType = MediaType.of(fileName: path)
         let tag = part.fields["if-match"]
         if tag != nil || !self.request.locks.areNone {
             let target = try await self.request.target(place)

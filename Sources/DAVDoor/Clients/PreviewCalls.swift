@@ -26,9 +26,7 @@ enum PreviewCalls {
             throw DAVProblem(.notFound, "No small picture can be made of this file")
         }
         var response = ObjectResponse()
-        response.overrides = [
-            ("content-security-policy", "sandbox"), ("cache-control", "private, no-cache"),
-        ]
+        response.overrides = [("cache-control", "private, no-cache")]
         try await solving { () throws(Refusal) in
             try await response.serve(picture, in: drive, of: request.drives.bytes, to: exchange)
         }

@@ -395,7 +395,7 @@ extension ShareCalls {
     ) -> [JSONValue.Member] {
         let item = place.item
         let number = JSONValue.integer(self.request.syncID(of: item, in: drive).number)
-        let type = item.file.map { $0.head.attributes.contentType ?? "application/octet-stream" }
+        let type = item.mediaType
         return [
             .init("path", .text(path)), .init("file_target", .text(path)),
             .init("item_type", item.isFolder ? "folder" : "file"),

@@ -74,10 +74,6 @@ enum FileOperations {
     static func upload(to target: DAVTarget, _ request: DAVRequest) -> DriveAccess.Upload {
         var upload = DriveAccess.Upload(
             to: target.path, in: target.drive, by: request.subject)
-        upload.attributes = ObjectAttributes(
-            contentType: target.path.names.last.flatMap {
-                MediaType.of(fileName: $0.description)
-            })
         // New bytes don't change the properties of a file.
         upload.attributes.metadata = DeadProperties(of: target.item).fields
         return upload
@@ -116,9 +112,10 @@ enum FileOperations {
         return time
     }
 
-    /// Nil for times that a file can't have.
+    /// Clamps a time that a file can't have. Returns `nil` if `seconds` is not finite.
     static func nanoseconds(ofSeconds seconds: Double) -> Int64? {
-        abs(seconds) < 9e9 ? Int64(seconds * 1_000) * 1_000_000 : nil
+        guard seconds.isFinite else { return nil }
+        return Timestamp(milliseconds: Int64(min(max(seconds, -1e12), 1e12) * 1_000)).nanoseconds
     }
 
     static func store(

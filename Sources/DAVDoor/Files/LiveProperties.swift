@@ -3,6 +3,7 @@ import Documents
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// An item with everything that its properties are made of.
@@ -89,11 +90,7 @@ struct LiveProperty: Sendable {
         LiveProperty("getcontentlength", isUsual: true) {
             $0.item.isFolder ? nil : "\($0.item.bytes)"
         },
-        LiveProperty("getcontenttype", isUsual: true) {
-            $0.item.file.map {
-                ($0.head.attributes.contentType ?? "application/octet-stream").escapedForXML
-            }
-        },
+        LiveProperty("getcontenttype", isUsual: true) { $0.item.mediaType?.escapedForXML },
         LiveProperty("getetag", isUsual: true) { "&quot;\($0.tag ?? $0.item.davTag)&quot;" },
         LiveProperty("getlastmodified", isUsual: true) {
             HTTPDate.text($0.modified ?? $0.item.modified)

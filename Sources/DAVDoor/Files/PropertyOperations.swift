@@ -99,11 +99,19 @@ enum PropertyOperations {
         }
     }
 
+    private static func isFolder(
+        _ path: DAVPath, _ request: DAVRequest
+    ) async throws(DAVProblem) -> Bool {
+        guard case .item(let drive, let item) = path.place else { return true }
+        return try await request.find(item, in: drive)?.item.isFolder == true
+    }
+
     static func find(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let depth = try request.depth(else: .infinity)
         let habits = ClientHabits(request.head)
         let wanted = try Wanted(try await request.document()).without(habits.unreadableProperty)
-        guard depth != .infinity else {
+        // RFC 4918 §10.2: a file ignores the depth.
+        if depth == .infinity, try await self.isFolder(path, request) {
             throw DAVProblem(
                 .forbidden, "Folders are listed one at a time: send Depth: 0 or Depth: 1",
                 condition: "propfind-finite-depth")

@@ -128,7 +128,7 @@ extension DAVRequest {
         }
         if !conditions.isEmpty {
             let current = target.item.flatMap { item in
-                ETag(item.davTag).map { Validators(etag: $0, lastModified: item.modified) }
+                ETag(item.davTag).map { Validators(etag: $0, changed: item.updated) }
             }
             guard conditions.verdict(for: self.head.method, current: current) == .proceed else {
                 throw .failed

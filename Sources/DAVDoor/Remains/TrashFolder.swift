@@ -3,6 +3,7 @@ import Documents
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// Deleted files as sync clients list and restore them, those of shared folders included. A name is followed by `.d` and the
@@ -158,7 +159,7 @@ struct TrashFolder {
             (XMLName(XMLName.ownCloud, "fileid"), "\(id.number)"),
         ]
         if let file = item.file {
-            let type = file.head.attributes.contentType ?? "application/octet-stream"
+            let type = item.name.mediaType(with: file.head.attributes)
             values.append((.dav("getcontenttype"), type.escapedForXML))
             values.append((.dav("getcontentlength"), "\(file.head.size)"))
         }

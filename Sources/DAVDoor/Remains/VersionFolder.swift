@@ -3,6 +3,7 @@ import Documents
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// The bytes that files had before, as sync clients list and restore them.
@@ -40,12 +41,17 @@ struct VersionFolder {
         let versions = try await solving { () throws(DriveFault) in
             try await self.request.drives.ask(query, deadline: self.request.deadline)
         }
+        let fileName = try await solving { () throws(DriveFault) in
+            try await self.request.drives.find(
+                ItemPath(from: item.number), in: item.drive, for: self.request.subject,
+                deadline: self.request.deadline)
+        }.item.name
         var answer = MultiStatus()
         let top = "\(self.path.base)/versions/\(name)/"
         wanted.describe([(.dav("resourcetype"), "<d:collection/>")], at: top, in: &answer)
         for version in versions {
             let head = version.file.head
-            let type = head.attributes.contentType ?? "application/octet-stream"
+            let type = fileName.mediaType(with: head.attributes)
             wanted.describe(
                 [
                     (.dav("resourcetype"), ""),

@@ -3,6 +3,7 @@ import Documents
 import DriveAccess
 import Gateway
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// Finds files in what sync clients see of a person: the own drive, and what others share.
@@ -113,10 +114,7 @@ struct TreeSearch {
         return condition.holds(isFolder: item.isFolder) { property in
             switch property {
             case "displayname": found.names.last.map { .text($0.description) }
-            case "getcontenttype":
-                item.file.map {
-                    .text($0.head.attributes.contentType ?? "application/octet-stream")
-                }
+            case "getcontenttype": item.mediaType.map { .text($0) }
             case "getlastmodified": .number(item.modified.milliseconds / 1_000)
             case "fileid": .number(Int64(clamping: found.id.number))
             case "size": .number(Int64(clamping: item.bytes))

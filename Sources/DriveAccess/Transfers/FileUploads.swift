@@ -46,9 +46,15 @@ package struct FileUploads: Sendable {
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
             guard owner != subject.person.owner || subject.scope != nil else { return upload }
             // The right may have ended since, and a session may open only some folders.
-            let room = RoomQuery(
-                for: 0, at: ItemPath(from: upload.folder), in: name.bucket, by: subject)
-            let refusal = try await self.drives.ask(room, deadline: deadline).refusal
+            func check(_ item: ItemNumber) async throws(DriveFault) -> DriveRefusal? {
+                let room = RoomQuery(for: 0, at: ItemPath(from: item), in: name.bucket, by: subject)
+                return try await self.drives.ask(room, deadline: deadline).refusal
+            }
+            var refusal = try await check(upload.folder)
+            // The editor of a single shared file has no right to its folder.
+            if refusal == .noSuchItem || refusal == .forbidden, !upload.isNewItem {
+                refusal = try await check(upload.item)
+            }
             switch refusal {
             case nil, .quotaExceeded: return upload
             case .forbidden: throw .refused(.forbidden)

@@ -1,9 +1,9 @@
-import Documents
+import IORuntime
 
 enum ContentType {
     /// The field for an object with this key; none if the name does not say.
     static func fields(for object: RemotePath) -> [(name: String, value: String)] {
         let name = UploadPlan.lastComponent(of: object.key)
-        return MediaType.of(fileName: name).map { [("content-type", $0)] } ?? []
+        return MediaTypes.system.type(ofFileNamed: name).map { [("content-type", $0)] } ?? []
     }
 }

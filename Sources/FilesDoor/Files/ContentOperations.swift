@@ -32,17 +32,6 @@ enum ContentOperations {
         }
     }
 
-    private static func name(
-        of file: FileReference, _ request: FilesRequest
-    ) async throws(Problem) -> ItemName {
-        if let name = file.path.names.last { return name }
-        let subject = try request.subject
-        return try await solving { () throws(DriveFault) in
-            try await request.drives.find(
-                file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
-        }.item.name
-    }
-
     static func put(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(path: request.captures, field: "path")
         // The id of a file names it, too.
@@ -52,14 +41,16 @@ enum ContentOperations {
         var upload = DriveAccess.Upload(to: file.path, in: file.drive, by: try request.subject)
         upload.precondition = try request.precondition()
         let head = request.exchange.head
+        // RFC 9110 §14.5: the body is a part, and must not replace the whole file.
+        guard !head.fields.contains("content-range") else {
+            throw .invalid("Content-Range", "Send the whole file, or use /v1/uploads")
+        }
         let options = try await solving { () throws(Refusal) in try PutOptions(head) }
         upload.stated = options.stated
-        var type = options.attributes.contentType
-        // Some clients name one of these types for every body that they send.
-        if [nil, "application/x-www-form-urlencoded", "application/octet-stream"].contains(type) {
-            type = MediaType.of(fileName: try await self.name(of: file, request).description)
+        // curl sends this type for every body.
+        if options.attributes.contentType != "application/x-www-form-urlencoded" {
+            upload.attributes.contentType = options.attributes.contentType
         }
-        upload.attributes = ObjectAttributes(contentType: type)
         upload.makesFolders = try request.flag("parents")
         upload.details.isExecutable = try request.flag("executable")
         if let time = request.parameter("modified_at") {

@@ -1,6 +1,7 @@
 import Catalog
 import Documents
 import HTTPSyntax
+import ObjectAccess
 import Primitives
 
 /// How the API describes a file or folder.
@@ -29,7 +30,7 @@ enum FileDocument {
         _ upload: FileUpload, in folder: LocatedItem, of drive: BucketName
     ) -> JSONValue {
         let begun = JSONValue.text(ISOTime.text(upload.opened))
-        let type = upload.plan.attributes.contentType ?? "application/octet-stream"
+        let type = upload.name.mediaType(with: upload.plan.attributes)
         let members: [JSONValue.Member] = [
             Member("id", .text(self.id(upload.item, in: drive))), Member("kind", .text("file")),
             Member("name", .text(upload.name.description)),
@@ -83,8 +84,7 @@ enum FileDocument {
         members.add("change", .text(String(item.change.rawValue)))
         if let file = item.file {
             let (head, details) = (file.head, file.details)
-            members.add(
-                "mime_type", .text(head.attributes.contentType ?? "application/octet-stream"))
+            members.add("mime_type", .text(item.name.mediaType(with: head.attributes)))
             members.add("content_hash", details.contentHash.map { .text(Hex.encode($0)) } ?? .null)
             members.add("version_id", .text(head.version.description))
             members.add(

@@ -28,9 +28,7 @@ enum PictureOperations {
         var response = ObjectResponse()
         // A version has the same picture forever.
         let freshness = version == nil ? "no-cache" : "max-age=31536000, immutable"
-        response.overrides = [
-            ("content-security-policy", "sandbox"), ("cache-control", "private, \(freshness)"),
-        ]
+        response.overrides = [("cache-control", "private, \(freshness)")]
         try await solving { () throws(Refusal) in
             try await response.serve(
                 picture, in: file.drive, of: request.drives.bytes, to: exchange)

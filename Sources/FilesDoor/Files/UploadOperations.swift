@@ -22,9 +22,6 @@ enum UploadOperations {
         var plan = try self.plan(document, chunkCount: hashes?.count)
         plan.precondition = try request.precondition()
         plan.fingerprint = hashes.map { SHA256.hash($0.flatMap { $0 }) }
-        if plan.attributes.contentType == nil, let name = target.path.names.last {
-            plan.attributes.contentType = MediaType.of(fileName: name.description)
-        }
         let (wanted, makesFolders) = (plan, try document.flag("parents"))
         let subject = try request.subject
         let upload = try await request.carryOut(as: .editor, on: target) { () throws(DriveFault) in

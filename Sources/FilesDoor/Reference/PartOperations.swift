@@ -27,11 +27,9 @@ enum PartOperations {
     /// `POST /api/initiate-upload {fileName}`.
     static func begin(_ request: FilesRequest) async throws(Problem) {
         let (person, key) = (try request.person, try self.key(try await request.document()))
-        let attributes = ObjectAttributes(
-            contentType: MediaType.of(fileName: String(decoding: key.utf8, as: UTF8.self)))
         let id = try await solving { () throws(AccessFault) in
             try await request.drives.bytes.openUpload(
-                of: key, in: person.drive, attributes: attributes,
+                of: key, in: person.drive, attributes: ObjectAttributes(),
                 deadline: request.exchange.deadline)
         }
         await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))

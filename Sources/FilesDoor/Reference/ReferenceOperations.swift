@@ -21,14 +21,14 @@ enum ReferenceOperations {
 
     // MARK: Storing
 
-    private static let documentLimitBytes = 2 << 20
+    static let documentLimitBytes = 2 << 20
 
     private static func open(
         _ plan: FileUpload.Plan, named name: String, type: String?, _ request: FilesRequest
     ) async throws(Problem) -> (UploadName, FileUpload) {
         let target = try self.place(name, field: "name", request)
         var plan = plan
-        plan.attributes.contentType = type ?? MediaType.of(fileName: name)
+        plan.attributes.contentType = type
         let (wanted, subject) = (plan, try request.subject)
         let upload = try await solving { () throws(DriveFault) in
             try await FileUploads(request.drives).open(
@@ -211,7 +211,6 @@ enum ReferenceOperations {
         var upload = DriveAccess.Upload(
             to: target.path, in: target.drive, by: try request.subject)
         upload.makesFolders = true
-        upload.attributes.contentType = MediaType.of(fileName: name)
         let stored: LocatedItem
         do throws(DriveFault) {
             stored = try await request.drives.store(
@@ -233,7 +232,7 @@ enum ReferenceOperations {
         // Two files of one second must not become versions of one file.
         let random = Hex.encode(environment.randomBytes(4))
         let type = request.exchange.head.fields.text("content-type")
-        let ending = type.flatMap { MediaType.fileExtension(of: $0) }.map { ".\($0)" } ?? ""
+        let ending = type.flatMap { MediaTypes.system.fileExtension(of: $0) }.map { ".\($0)" } ?? ""
         return "upload-\(time)-\(random)\(ending)"
     }
 
@@ -256,9 +255,7 @@ enum ReferenceOperations {
     private static func describe(_ item: Item) -> JSONValue {
         .object([
             Member("name", .text(item.name.description)), Member("size", .size(item.bytes)),
-            Member(
-                "type",
-                .text(item.file?.head.attributes.contentType ?? "application/octet-stream")),
+            Member("type", .text(item.mediaType ?? MediaTypes.unknown)),
             Member("upload_date", .text(ISOTime.text(item.file?.head.modified ?? item.updated))),
             Member("version_id", item.file.map { .text($0.head.version.description) } ?? .null),
         ])
@@ -300,7 +297,8 @@ enum ReferenceOperations {
 
     // MARK: Sharing
 
-    /// `POST /files/share {file_id, shared_with | users, permissions}`.
+    /// `POST /files/share {file_id, shared_with | users, permissions}`. The default permission is
+    /// `read`.
     static func share(_ request: FilesRequest) async throws(Problem) {
         let document = try await request.document()
         let file = try FileReference(id: try document.requiredText("file_id"), field: "file_id")
@@ -322,7 +320,7 @@ enum ReferenceOperations {
     }
 
     private static func role(_ document: FilesDocument) throws(Problem) -> DriveRole {
-        switch try document.requiredText("permissions") {
+        switch try document.text("permissions") ?? "read" {
         case "read": return .viewer
         case "write": return .editor
         case let word:

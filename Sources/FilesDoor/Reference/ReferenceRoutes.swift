@@ -31,9 +31,22 @@ extension FilesRoute {
         let isSigned =
             head.query.map { String(decoding: $0, as: UTF8.self) }?
             .contains("&signature=") == true
-        guard isOfPerson || isSigned else { return false }
+        guard isOfPerson || isSigned else { return self.mayHaveTokenInBody(head) }
         return self.referencePaths.contains { head.path.elementsEqual($0.utf8) }
             || self.referencePrefixes.contains { head.path.starts(with: $0.utf8) }
+    }
+
+    /// Whether a request is one of these calls with a JSON body and no other credential, so that
+    /// the body may have an `auth_token`. S3 uploads JSON only by PUT, and the body of
+    /// `POST /files` is a file.
+    static func mayHaveTokenInBody(_ head: RequestHead) -> Bool {
+        head.method != .put && head.query == nil && head.contentLength != 0
+            && self.referencePrefixes.contains {
+                head.path.starts(with: $0.utf8)
+                    && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
+            }
+            && !head.fields.contains("authorization")
+            && head.fields.text("content-type")?.lowercased().hasPrefix("application/json") == true
     }
 
     /// What comes before the patterns of these calls in a path.

@@ -44,7 +44,8 @@ struct DrivePaths {
                 let file = found.item.file
             else { throw .noSuchKey }
             return FoundObject(
-                (found.object?.head ?? file.head).with(file.details), found.object?.manifest)
+                (found.object?.head ?? file.head).with(file.details).named(found.item.name),
+                found.object?.manifest)
         case .absent: throw .noSuchKey
         case .noSuchBucket: throw .noSuchBucket(self.drive)
         }

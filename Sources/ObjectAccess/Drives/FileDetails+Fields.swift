@@ -1,4 +1,5 @@
 import Catalog
+import IORuntime
 import Primitives
 
 /// What a drive knows of a file and S3 has no field for. Clients find it in the file's metadata, and may state it there.
@@ -30,6 +31,27 @@ extension FileDetails {
     }
 }
 
+extension ObjectAttributes {
+    /// Whether a value of `Content-Encoding` says that the bytes are encoded.
+    package static func isEncoding(_ value: String) -> Bool {
+        !value.isEmpty && value.lowercased() != "identity"
+    }
+}
+
+extension ObjectAccess {
+    /// Throws `.encodedContent` if the attributes have a content coding and the bucket is a drive.
+    /// Sync clients and archives would take the encoded bytes for the file.
+    package func checkEncoding(
+        of attributes: ObjectAttributes?, in bucket: BucketName, deadline: Instant
+    ) async throws(AccessFault) {
+        guard let header = attributes?.headers.first(where: { $0.name == "content-encoding" }),
+            ObjectAttributes.isEncoding(header.value),
+            try await self.buckets.knownBucket(bucket, deadline: deadline).isDrive
+        else { return }
+        throw .encodedContent
+    }
+}
+
 extension NewFile {
     /// The file with the details that its client states in its metadata.
     var withStatedDetails: NewFile {
@@ -47,10 +69,38 @@ extension ObjectHead {
         var attributes = self.attributes
         let known = Set(attributes.metadata.map(\.name))
         attributes.metadata += details.fields.filter { !known.contains($0.name) }
-        return ObjectHead(
+        return self.with(attributes)
+    }
+
+    /// The head with the media type of a file of this name.
+    package func named(_ name: ItemName) -> ObjectHead {
+        var attributes = self.attributes
+        attributes.contentType = name.mediaType(with: attributes)
+        return self.with(attributes)
+    }
+
+    private func with(_ attributes: ObjectAttributes) -> ObjectHead {
+        ObjectHead(
             version: self.version, manifest: self.manifest, isInline: self.isInline,
             sealedFor: self.sealedFor, size: self.size, modified: self.modified,
             entityTag: self.entityTag, sha256: self.sha256, checksums: self.checksums,
             attributes: attributes)
+    }
+}
+
+extension ItemName {
+    /// The media type of a file that has this name now.
+    ///
+    /// - Parameter attributes: What its uploader stated, which counts if the name says nothing.
+    package func mediaType(with attributes: ObjectAttributes?) -> String {
+        MediaTypes.system.type(ofFileNamed: self.description, stated: attributes?.contentType)
+            ?? MediaTypes.unknown
+    }
+}
+
+extension Item {
+    /// The media type of a file by its current name, or `nil` for a folder.
+    package var mediaType: String? {
+        self.file.map { self.name.mediaType(with: $0.head.attributes) }
     }
 }

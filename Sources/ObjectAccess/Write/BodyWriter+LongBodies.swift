@@ -45,6 +45,7 @@ extension BodyWriter {
             case .outcomeUnknown, .broken, .noSuchBucket, .noSuchKey, .noSuchVersion,
                 .isDeleteMarker, .noSuchUpload,
                 .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .unusablePath,
+                .encodedContent,
                 .bodyMismatch,
                 .bodyIncomplete, .bodyTooLarge, .source, .unreadable:
                 break

@@ -74,6 +74,7 @@ extension ObjectAccess {
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
     ) async throws(AccessFault) -> Result<CopiedObject, Refusal> {
+        try await self.checkEncoding(of: options.attributes, in: target.bucket, deadline: deadline)
         let paths = try await self.paths(in: target.bucket, deadline: deadline)
         guard source.name.bucket == target.bucket else {
             return try await self.move(

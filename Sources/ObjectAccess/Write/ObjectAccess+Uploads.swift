@@ -66,6 +66,7 @@ extension ObjectAccess {
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
     ) async throws(AccessFault) -> UploadID {
+        try await self.checkEncoding(of: attributes, in: bucket, deadline: deadline)
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
             bucket: bucket, key: key, sealedFor: known.bucket.version, attributes: attributes,

@@ -41,6 +41,8 @@ enum UploadOperations {
         let body = request.body(put.form)
         let stored: StoredPart
         do throws(AccessFault) {
+            try await request.access.checkEncoding(
+                of: put.options.attributes, in: object.bucket, deadline: request.deadline)
             stored = try await request.access.putPart(
                 number, of: upload, of: object.key, in: object.bucket, body,
                 stated: put.options.stated, chunks: put.options.statedChunks,

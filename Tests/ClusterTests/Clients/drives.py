@@ -84,7 +84,7 @@ assert note["content_hash"] == hashlib.sha256(hashlib.sha256(text).digest()).hex
 assert ada.at(3).send("GET", "content/ada/work/notes/a b.txt") == text
 reader = ada.at(1)
 assert reader.send("GET", "content/ada/work/notes/A B.TXT", status=206, Range="bytes=0-4") == b"hello"
-assert reader.headers["Content-Security-Policy"] == "sandbox"
+assert reader.headers["X-Content-Type-Options"] == "nosniff"
 reader.send("GET", "content/ada/work/notes/a b.txt", status=304,
             If_None_Match=reader.headers["ETag"])
 

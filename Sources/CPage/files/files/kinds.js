@@ -1,7 +1,7 @@
 // What kind of file something is, by its media type: its icon, and whether the page can show it.
 
 const kinds = [
-    {icon: "image", isShown: /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|x-icon)$/, has: /^image\//},
+    {icon: "image", isShown: /^image\/(png|jpeg|gif|webp|avif|svg\+xml|bmp|vnd\.microsoft\.icon)$/, has: /^image\//},
     {icon: "video", isShown: /^video\/(mp4|webm|ogg|quicktime)$/, has: /^video\//},
     {icon: "audio", isShown: /^audio\//, has: /^audio\//},
     {icon: "document", viewer: "pdf", isShown: /./, has: /^application\/pdf$/},

@@ -1,0 +1,59 @@
+import HTTPSyntax
+import Primitives
+
+/// Keeps stored content from running as script in the origin where users are signed in.
+///
+/// `ObjectResponse` applies it to every response with stored bytes, in all APIs.
+package enum ContentPolicy: Sendable {
+    /// For a bucket's own host name, which is another origin.
+    case unrestricted
+    /// For buckets, which may host web pages. Their scripts run in an opaque origin.
+    case isolatedScripts
+    /// For the files of drives.
+    case noScripts
+
+    /// The types that browsers only display, play or save. Their PDF and media viewers don't work
+    /// in a sandbox.
+    private static let harmlessTypes: Set<String> = [
+        "application/octet-stream", "binary/octet-stream", "application/pdf", "text/plain",
+        "image/avif", "image/gif", "image/jpeg", "image/png", "image/webp", "audio/aac",
+        "audio/flac", "audio/mp4", "audio/mpeg", "audio/ogg", "audio/wav", "audio/webm",
+        "audio/x-wav", "video/mp4", "video/ogg", "video/quicktime", "video/webm",
+    ]
+
+    /// The `Content-Security-Policy` for a response, or `nil` if it needs none.
+    ///
+    /// - Parameter contentType: The header as it will be sent.
+    package func sandbox(for contentType: String) -> String? {
+        switch self {
+        case .unrestricted: nil
+        case .isolatedScripts:
+            Self.isHarmless(contentType)
+                ? nil : "sandbox allow-scripts allow-forms allow-popups allow-downloads"
+        case .noScripts: Self.isHarmless(contentType) ? nil : "sandbox"
+        }
+    }
+
+    /// The `Content-Type` to send for a stored or requested one.
+    ///
+    /// Firefox shows each part of a multipart response as a document with the part's own headers,
+    /// and not every release applies the sandbox to it. So only S3 clients get such a type.
+    package func contentType(for wanted: String, request: RequestHead) -> String {
+        guard self != .unrestricted, !Self.isHarmless(wanted),
+            wanted.lowercased().utf8.firstRange(of: "multipart/".utf8) != nil,
+            request.fields.text("authorization")?.hasBytePrefix("AWS") != true
+        else { return wanted }
+        return "application/octet-stream"
+    }
+
+    /// Browsers use the last type of a list (Fetch Standard, "extract a MIME type"), so no header
+    /// with a comma is harmless.
+    private static func isHarmless(_ contentType: String) -> Bool {
+        let bytes = contentType.utf8
+        guard bytes.allSatisfy({ (0x20...0x7e).contains($0) && $0 != UInt8(ascii: ",") }) else {
+            return false
+        }
+        let type = Substring(bytes.prefix { $0 != UInt8(ascii: ";") })
+        return Self.harmlessTypes.contains(type.lowercased())
+    }
+}
