@@ -279,6 +279,7 @@ paths:
                 username: {type: string, maxLength: 40}
                 password: {type: string, nullable: true, description: Without it the answer has an invitation}
                 administrator: {type: boolean, nullable: true}
+                may_create_buckets: {type: boolean, nullable: true}
                 display_name: {type: string, maxLength: 256, nullable: true}
                 email: {type: string, maxLength: 256, nullable: true}
                 quota_bytes: {type: integer, minimum: 0, nullable: true}
@@ -322,6 +323,7 @@ paths:
               type: object
               properties:
                 administrator: {type: boolean, nullable: true}
+                may_create_buckets: {type: boolean, nullable: true}
                 disabled: {type: boolean, nullable: true, description: Ends all sessions}
                 display_name: {type: string, maxLength: 256, nullable: true}
                 email: {type: string, maxLength: 256, nullable: true}
@@ -1031,6 +1033,11 @@ paths:
   /v1/uploads:
     get:
       summary: The unfinished uploads of the person
+      parameters:
+        - name: drive
+          in: query
+          schema: {type: string}
+          description: Lists everybody's uploads to this drive instead. Only for its managers, who may cancel them
       responses:
         "200":
           description: The uploads, without their chunks
@@ -1231,7 +1238,7 @@ paths:
                           description: What an administrator has changed of the account
                           items:
                             type: string
-                            enum: [created, promoted, demoted, disabled, enabled, profile, quota]
+                            enum: [created, promoted, demoted, disabled, enabled, profile, quota, buckets]
                         file_id: {type: string, nullable: true}
                         count: {type: integer, description: Reads of a file within an hour are counted together}
                         address: {type: string, description: Of the client}
@@ -1636,6 +1643,7 @@ components:
       required: [id, file_id, name, parent_id, size, chunk_size, chunk_count, received, status, created_at]
       properties:
         id: {type: string}
+        username: {type: string, description: Who is uploading}
         file_id: {type: string, description: Of the file that it will be}
         name: {type: string}
         parent_id: {type: string}
@@ -1694,6 +1702,7 @@ components:
         email: {type: string}
         administrator: {type: boolean}
         disabled: {type: boolean}
+        may_create_buckets: {type: boolean, description: Administrators always may}
         created_at: {type: string, format: date-time}
     Node:
       type: object
@@ -1741,10 +1750,12 @@ components:
         name: {type: string}
         id: {type: string, description: Of the drive's own folder}
         role: {$ref: "#/components/schemas/Role"}
-        quota_bytes: {type: integer, nullable: true}
+        quota_bytes: {type: integer, nullable: true, description: "For files, unfinished uploads and buckets"}
         file_bytes: {$ref: "#/components/schemas/Size"}
         version_bytes: {$ref: "#/components/schemas/Size"}
         trash_bytes: {$ref: "#/components/schemas/Size"}
+        upload_bytes: {$ref: "#/components/schemas/Size"}
+        bucket_bytes: {$ref: "#/components/schemas/Size"}
         files: {$ref: "#/components/schemas/Size"}
         folders: {$ref: "#/components/schemas/Size"}
         change: {type: string}

@@ -22,6 +22,14 @@ extension ClusterClient {
         return buckets.sorted { $0.name < $1.name }
     }
 
+    /// The drive whose quota an owner's buckets count against, or `nil` if the owner has none.
+    package func ownDrive(
+        of owner: PersonName, deadline: Instant
+    ) async throws(ClusterFault) -> DriveUse? {
+        guard !PersonName.reserved.contains(owner.text) else { return nil }
+        return try await self.query(DriveQuery(owner.drive, for: owner), deadline: deadline).found
+    }
+
     /// Every access key, without its secret, in the order of owners and identities.
     package func accessKeys(deadline: Instant) async throws(ClusterFault) -> [AccessKey] {
         let keys = try await self.gather(deadline: deadline) {

@@ -142,6 +142,7 @@ struct Problem: Error, Equatable {
         case .internalError: "internal"
         case .notImplemented: "not-implemented"
         case .unavailable, .overloaded: "unavailable"
+        case .quotaExceeded: "quota-exceeded"
         case .diskFull: "disk-full"
         case .ofProtocol: refusal.status == .tooManyRequests ? "too-many-attempts" : "refused"
         }

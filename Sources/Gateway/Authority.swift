@@ -45,6 +45,29 @@ package struct Authority: Sendable {
         guard isAllowed else { throw Refusal(.forbidden) }
     }
 
+    /// Throws unless the principal may create buckets, or the name is in use. Tools such as rclone
+    /// try to create a bucket before they write to it, and rely on the answer that it exists.
+    package func authoriseCreation(
+        of name: BucketName, by principal: Principal, deadline: Instant
+    ) async throws(Refusal) {
+        guard principal.accessKey?.isFromOperator != true,
+            let user = PersonName(principal.owner.text)
+        else { return }
+        let isAllowed: Bool
+        do throws(AccessFault) {
+            let metadata = self.access.metadata
+            // Only an operator can create a key for an owner without an account.
+            guard
+                let account = try await metadata.query(PersonQuery(user), deadline: deadline).found,
+                !account.mayCreateBuckets, !account.isAdministrator
+            else { return }
+            isAllowed = try await metadata.query(BucketQuery(name), deadline: deadline).found != nil
+        } catch { throw Refusal(of: error) }
+        guard isAllowed else {
+            throw Refusal(.forbidden, "Ask an administrator for permission to create buckets")
+        }
+    }
+
     /// The rule for buckets: only the owner may do anything with the bucket and its objects.
     package static func allows(
         _ principal: Principal, to action: String, _ resource: Resource, ownedBy owner: OwnerID

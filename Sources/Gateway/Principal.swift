@@ -11,11 +11,18 @@ package struct Principal: Equatable, Sendable {
     package let teams: [Membership]
     /// What the audit log calls the key or the session.
     package let label: String
+    /// The access key that signed the request, or `nil` for other credentials.
+    private(set) var accessKey: AccessKeyID?
 
     package init(_ owner: OwnerID, teams: [Membership] = [], label: String = "") {
         self.owner = owner
         self.teams = teams
         self.label = label
+    }
+
+    init(_ owner: OwnerID, teams: [Membership], accessKey: AccessKeyID) {
+        self.init(owner, teams: teams, label: accessKey.text)
+        self.accessKey = accessKey
     }
 
     /// The owner, as drives check their rights. Nil for a name that no person can have.

@@ -34,6 +34,7 @@ extension Refusal {
         case .source(let fault): self.init(of: fault)
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .overloaded: self.init(.overloaded)
+        case .quotaExceeded: self.init(.quotaExceeded)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
         case .unreadable(let reason): self.init(.unavailable, cause: reason)
         // Never 412 or 409: the write may have been done, and only "unknown" is true.

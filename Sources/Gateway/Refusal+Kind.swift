@@ -36,6 +36,7 @@ extension Refusal {
         case unavailable
         case overloaded
         case diskFull
+        case quotaExceeded
         /// Something that only one protocol has; its door knows more.
         case ofProtocol
 
@@ -55,7 +56,7 @@ extension Refusal {
             case .internalError: .internalError
             case .notImplemented: .notImplemented
             case .unavailable, .overloaded: .unavailable
-            case .diskFull: .insufficientStorage
+            case .diskFull, .quotaExceeded: .insufficientStorage
             }
         }
 
@@ -105,6 +106,9 @@ extension Refusal {
                 "Too few nodes can be reached at the moment, or this one is still starting; try "
                     + "again"
             case .overloaded: "This node holds as many bytes of uploads as it may; try again"
+            case .quotaExceeded:
+                "The owner's quota is exceeded. Delete files or unfinished uploads, or ask an "
+                    + "administrator for more space"
             case .diskFull:
                 "The disks of the cluster are full, so nothing was stored. Reads and deletes go "
                     + "on; delete objects, or versions where a bucket keeps them, or add disk "

@@ -208,7 +208,7 @@ package final class RequestAuthenticator: Sendable {
                     let person = try await self.source.person(owner, deadline: deadline)
                     guard person?.isDisabled != true else { return .unknownKey }
                     return .holds(
-                        Principal(owner, teams: person?.teams ?? [], label: accessKey))
+                        Principal(owner, teams: person?.teams ?? [], accessKey: id))
                 case .differs: return .differs
                 case .unknownKey: return .unknownKey
                 }
@@ -242,7 +242,8 @@ package final class RequestAuthenticator: Sendable {
                 let person = try await self.source.person(found.owner, deadline: deadline)
                 // The files of people who are disabled are saved as well.
                 guard person?.isDisabled != true || accessKey.isForBackup else { return nil }
-                let principal = Principal(found.owner, teams: person?.teams ?? [], label: name)
+                let principal = Principal(
+                    found.owner, teams: person?.teams ?? [], accessKey: accessKey)
                 return KnownKey(principal: principal, key: found.key)
             }
         } catch { throw Refusal(of: error) }

@@ -37,6 +37,7 @@ package enum LinkErrorDocument {
         case .notImplemented: "NotImplemented"
         case .unavailable: "ServiceUnavailable"
         case .overloaded: "SlowDown"
+        case .quotaExceeded: "QuotaExceeded"
         case .diskFull: "InsufficientStorage"
         }
     }

@@ -29,7 +29,8 @@ extension ClusterOperator {
     package func createAccessKey(
         for owner: OwnerID
     ) async throws(OperatorFault) -> (id: AccessKeyID, secret: String) {
-        let name = "HF" + Hex.encode(self.environment.randomBytes(9)).uppercased()
+        let name =
+            AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
         guard let id = AccessKeyID(name) else { brokenInvariant("\(name) names an access key") }
         return (id, try await self.createAccessKey(id, for: owner))
     }

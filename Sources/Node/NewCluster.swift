@@ -100,7 +100,7 @@ package struct NewCluster: Sendable {
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
         else { brokenInvariant("randomness comes in the size that was asked for") }
         self.cluster = cluster
-        self.accessKey = "HF" + Hex.encode(randomness(9)).uppercased()
+        self.accessKey = AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
         self.secret = Base64.encodeForURL(randomness(30))
         do throws(CertificateFault) {
             self.authority = try CertificateAuthority.make(cluster: cluster, now: now)

@@ -22,6 +22,8 @@ package struct SavedPeople: Codable, Equatable, Sendable {
         package let name: String
         package var administrator = false
         package var disabled = false
+        /// Missing in older backups.
+        package var mayCreateBuckets: Bool?
         package var displayName = ""
         package var email = ""
         /// Of the person's own drive; nil: none.
@@ -31,6 +33,7 @@ package struct SavedPeople: Codable, Equatable, Sendable {
             self.name = person.name.text
             self.administrator = person.isAdministrator
             self.disabled = person.isDisabled
+            self.mayCreateBuckets = person.mayCreateBuckets ? true : nil
             self.displayName = person.displayName
             self.email = person.email
         }

@@ -36,6 +36,8 @@ package enum AccessFault: Error, Equatable, Sendable {
     /// Too many stores have no disk space, or the bucket's group has none. Nothing was committed.
     /// Deletes and reads still work.
     case diskFull(String)
+    /// The owner's quota has no space for this. Nothing was committed.
+    case quotaExceeded
     /// No copy of a chunk can be read now. The bytes may still exist.
     case unreadable(String)
     /// Other bodies use all of the memory that this node has for them, and released none in time.

@@ -227,7 +227,8 @@ extension AccessFault {
         case .outcomeUnknown: .unknown
         case .noSuchBucket, .noSuchKey, .noSuchVersion, .isDeleteMarker, .noSuchUpload,
             .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .bodyMismatch,
-            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .encodedContent, .broken:
+            .bodyIncomplete, .bodyTooLarge, .source, .unusablePath, .quotaExceeded, .encodedContent,
+            .broken:
             .wrong
         }
     }

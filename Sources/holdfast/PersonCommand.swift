@@ -14,6 +14,7 @@ struct PersonCommand {
             holdfast person add NAME [--administrator] [--quota BYTES] [--adopt]
             holdfast person list [--json]
             holdfast person promote|demote|disable|enable|invite|reset NAME
+            holdfast person allow-buckets|deny-buckets NAME
             holdfast person quota NAME --quota BYTES|none
             holdfast person remove NAME --heir OTHER|nobody
 
@@ -28,10 +29,13 @@ struct PersonCommand {
             reset    sets a new password and ends all sessions
             remove   removes a person for good. The drive goes to OTHER, or is deleted
 
+            allow-buckets lets a user create S3 buckets, and deny-buckets takes that away.
+            Administrators and keys from holdfast key always may.
+
               --password-file FILE  the first line of FILE is the password. Without it the
                                     command makes a password and prints it
               --administrator       the person may manage other people
-              --quota BYTES         how much the files of the drive may take
+              --quota BYTES         the limit for files, buckets and unfinished uploads
               --adopt               NAME owns access keys already; the person gets them, and
                                     the buckets that they open
 
@@ -51,7 +55,7 @@ struct PersonCommand {
 
     static let verbs = [
         "add", "list", "promote", "demote", "disable", "enable", "invite", "reset", "quota",
-        "remove",
+        "remove", "allow-buckets", "deny-buckets",
     ]
 
     private enum Verb {
@@ -102,6 +106,10 @@ struct PersonCommand {
         case "disable", "enable":
             var changes = PersonChanges()
             changes.isDisabled = name == "disable"
+            self.verb = .change(try Self.person(options), changes)
+        case "allow-buckets", "deny-buckets":
+            var changes = PersonChanges()
+            changes.mayCreateBuckets = name == "allow-buckets"
             self.verb = .change(try Self.person(options), changes)
         case "invite": self.verb = .invite(try Self.person(options))
         case "reset": self.verb = .reset(try Self.person(options))
@@ -229,6 +237,7 @@ struct PersonCommand {
         let email: String
         let administrator: Bool
         let disabled: Bool
+        let mayCreateBuckets: Bool
 
         init(_ person: Person) {
             self.name = person.name.text
@@ -236,6 +245,7 @@ struct PersonCommand {
             self.email = person.email
             self.administrator = person.isAdministrator
             self.disabled = person.isDisabled
+            self.mayCreateBuckets = person.mayCreateBuckets
         }
     }
 
@@ -253,7 +263,7 @@ struct PersonCommand {
         let words =
             [
                 person.name.text, person.isAdministrator ? "administrator" : "",
-                person.isDisabled ? "disabled" : "",
+                person.isDisabled ? "disabled" : "", person.mayCreateBuckets ? "buckets" : "",
             ] + labels
         return words.filter { !$0.isEmpty }.joined(separator: "  ")
     }

@@ -212,6 +212,8 @@ enum DriveSamples {
             AnyCommand(SetPassword(PeopleTests.other, of: ada)),
             AnyCommand(ChangePerson(ada, changes)),
             AnyCommand(SetQuota(5_000, of: drive)),
+            AnyCommand(ChargeBucket(photos, sizeBytes: 7, to: ada)),
+            AnyCommand(SetBucketLimit(9, of: photos, ownedBy: alice, correctionBytes: -1)),
             AnyCommand(InvitePerson(ada, token: PeopleTests.token(2), lifetimeSeconds: 60)),
             AnyCommand(
                 AcceptInvitation(PeopleTests.token(2), of: ada, password: PeopleTests.other)),

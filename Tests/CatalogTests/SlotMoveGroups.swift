@@ -205,6 +205,7 @@ struct SlotMoveGroups {
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))
         try world.change(
             CreateDriveLink(link, to: file, in: world.drive, by: Self.person))
+        try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.person))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
         try world.send(SetSecondFactor(DriveSamples.secondFactor, of: Self.person))
         let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)

@@ -29,6 +29,33 @@ extension CatalogView {
         return revoked
     }
 
+    // MARK: Quota
+
+    /// The usage of a bucket. It is not counted yet if an earlier release created the bucket.
+    package func usage(
+        of bucket: BucketName, ownedBy owner: OwnerID
+    ) throws(StoreFault) -> BucketUsage {
+        try self.row(CatalogFamilies.rows, BucketUsageRows.key(of: bucket, ownedBy: owner))
+            ?? BucketUsage(bucket: bucket, owner: owner)
+    }
+
+    /// One page of the usage rows in the slots that the group owns.
+    package func usages(after last: BucketUsage?, limit: Int) throws(StoreFault) -> [BucketUsage] {
+        let rows = CatalogFamilies.rows
+        let cursor = self.scan(rows, KeyRange(prefix: [CatalogKeys.Kind.bucketUsage.rawValue]))
+        if let last { cursor.seek(BucketUsageRows.key(of: last.bucket, ownedBy: last.owner) + [0]) }
+        var usages: [BucketUsage] = []
+        while usages.count < limit, let row = try cursor.next() {
+            let usage: BucketUsage = try Self.decode(row.value, of: rows, row.key)
+            if case .owned = try self.ownership(of: usage.bucket.slot) { usages.append(usage) }
+        }
+        return usages
+    }
+
+    package func bucketCharges(of drive: BucketName) throws(StoreFault) -> BucketCharges {
+        try self.row(CatalogFamilies.rows, BucketChargeRows.key(of: drive)) ?? BucketCharges()
+    }
+
     // MARK: Versions that end by time
 
     /// The first buckets whose versions the leader should look at now.

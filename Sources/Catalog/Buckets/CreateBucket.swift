@@ -11,8 +11,11 @@ package struct CreateBucket: Command {
     package let owner: OwnerID
     /// The bucket's own key, sealed under the master key.
     package let wrappedKey: [UInt8]
+    /// See `BucketUsage.limitBytes`.
+    package let limitBytes: UInt64?
 
-    package init(name: BucketName, owner: OwnerID, wrappedKey: [UInt8]) {
+    package init(name: BucketName, owner: OwnerID, wrappedKey: [UInt8], limitBytes: UInt64? = nil) {
+        self.limitBytes = limitBytes
         self.name = name
         self.owner = owner
         self.wrappedKey = wrappedKey
@@ -42,6 +45,9 @@ package struct CreateBucket: Command {
         entry.setBucket(self.name, bucket)
         try entry.secrets.count(self.wrappedKey, isAdded: true)
         entry.put(CatalogFamilies.rows, CatalogKeys.bucket(self.name, of: self.owner), [])
+        var usage = BucketUsage(bucket: self.name, owner: self.owner)
+        (usage.isCounted, usage.limitBytes) = (true, self.limitBytes)
+        entry.quotas.set(usage)
         entry.invalidate(.bucket(self.name))
         return .bucketCreated
     }
@@ -52,6 +58,7 @@ extension CreateBucket: WireMessage {
         writer.write(self.name)
         writer.write(self.owner)
         writer.writeBytes(self.wrappedKey)
+        writer.writeOptional(self.limitBytes) { $0.write($1) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -59,6 +66,9 @@ extension CreateBucket: WireMessage {
         let owner = try OwnerID(from: &reader)
         let key = try reader.readBytes(
             field: "wrapped bucket key", limit: CatalogLimits.wrappedBytes)
-        self.init(name: name, owner: owner, wrappedKey: Array(key))
+        self.init(
+            name: name, owner: owner, wrappedKey: Array(key),
+            limitBytes: try reader.readOptional { (reader) throws(FormatFault) in try reader.read()
+            })
     }
 }

@@ -27,6 +27,13 @@ package struct DeleteBucket: Command {
         for upload in uploads { try entry.uploads.end(upload) }
         if bucket.links.revokedCount > 0 { try entry.links.deleteRevokedLinks(of: self.name) }
         try self.deleteSettings(in: entry)
+        var usage = try entry.view.usage(of: self.name, ownedBy: bucket.owner)
+        if usage.limitBytes == nil {
+            entry.quotas.deleteUsage(of: self.name, ownedBy: bucket.owner)
+        } else {
+            (usage.balance, usage.isCounted, usage.isDeleted) = (0, true, true)
+            entry.quotas.set(usage)
+        }
         entry.setBucket(self.name, nil)
         try entry.secrets.count(bucket.wrappedKey, isAdded: false)
         entry.delete(CatalogFamilies.rows, CatalogKeys.bucket(self.name, of: bucket.owner))

@@ -12,12 +12,18 @@ package struct Drive: Equatable, Sendable {
     package internal(set) var trashBytes: UInt64 = 0
     /// Of older versions of files.
     package internal(set) var versionBytes: UInt64 = 0
-    /// Of uploads that are announced and not complete.
+    /// What counts against the quota besides the files: unfinished uploads, and the owner's buckets.
     package internal(set) var reservedBytes: UInt64 = 0
     /// Departures up to this change are forgotten. A reader that knows only older ones lists all again.
     package internal(set) var forgotten = VersionID(rawValue: 0)
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
+
+    /// What is left of the quota, or `nil` if it is unlimited.
+    package func freeBytes(beside root: Item) -> UInt64? {
+        let used = root.bytes.adding(Int64(clamping: self.reservedBytes))
+        return self.quotaBytes.map { $0 - min($0, used) }
+    }
 
     /// Of everything that can still be restored.
     var remainsBytes: UInt64 { self.trashBytes.adding(Int64(clamping: self.versionBytes)) }

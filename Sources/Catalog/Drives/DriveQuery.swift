@@ -24,7 +24,8 @@ package struct DriveQuery: Query {
         guard let access = try drive.access(of: self.subject, to: [root], ownedBy: owner) else {
             return .absent
         }
-        return .found(DriveUse(row: row, root: root, role: access.role))
+        let buckets = try view.bucketCharges(of: self.drive)
+        return .found(DriveUse(row: row, root: root, role: access.role, buckets: buckets))
     }
 }
 
@@ -32,6 +33,12 @@ package struct DriveUse: Equatable, Sendable {
     package let row: Drive
     package let root: Item
     package let role: DriveRole
+    package let buckets: BucketCharges
+
+    /// What unfinished uploads take of the quota.
+    package var uploadBytes: UInt64 {
+        self.row.reservedBytes.adding(-Int64(clamping: self.buckets.totalBytes))
+    }
 }
 
 extension DriveQuery: WireMessage {
@@ -51,11 +58,12 @@ extension DriveUse: WireMessage {
         writer.write(self.row)
         writer.write(self.root)
         writer.write(self.role.rawValue)
+        writer.write(self.buckets)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         self.init(
             row: try Drive(from: &reader), root: try Item(from: &reader),
-            role: try DriveRole(from: &reader))
+            role: try DriveRole(from: &reader), buckets: try BucketCharges(from: &reader))
     }
 }

@@ -79,8 +79,8 @@ package struct MoveItem: DriveCommand {
             return .tooDeep
         }
         // What comes back from the trash counts again.
-        if !source.isPresent, let quota = tree.drive.quotaBytes, let root = target.folders.first,
-            root.bytes.adding(Int64(clamping: item.bytes)) > quota
+        if !source.isPresent, let root = target.folders.first,
+            item.bytes > tree.drive.freeBytes(beside: root) ?? .max
         {
             return .quotaExceeded
         }

@@ -50,7 +50,11 @@ package struct PutFile: DriveCommand {
         } else if let refusal = try self.refusal(for: found, in: tree) {
             return .driveRefused(refusal)
         }
-        if let refusal = try tree.refusal(ofSize: self.file.size, at: found) {
+        var held: UInt64 = 0
+        if case .upload(let id, _, _, _) = self.content {
+            held = try entry.view.heldBytes(of: UploadName(bucket: self.drive, id: id))
+        }
+        if let refusal = try tree.refusal(ofSize: self.file.size, at: found, reserved: held) {
             return .driveRefused(refusal)
         }
         let manifest: ManifestID

@@ -21,7 +21,7 @@ package struct CreateAccessKey: Command {
     package var slot: Slot? { self.key.id.slot }
 
     package func isAllowed(to proof: PersonalProof) -> Bool {
-        proof.isOf(self.key.owner) && !self.key.id.isForBackup
+        proof.isOf(self.key.owner) && !self.key.id.isFromOperator
     }
 
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {

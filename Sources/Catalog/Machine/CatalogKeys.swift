@@ -73,6 +73,8 @@ package enum CatalogKeys {
         case sessionOfPerson = 0x66
         case linkOfItem = 0x67
         case remainsAge = 0x68
+        case bucketUsage = 0x7b
+        case bucketCharges = 0x7c
 
         package var isOfSlots: Bool { self.rawValue >= 0x40 }
     }

@@ -17,6 +17,8 @@ enum CommandTable {
         SetVersionExpiry.self,
         QueueVersionExpiry.self,
         SetBucketSetting.self,
+        SetBucketLimit.self,
+        ChargeBucket.self,
         RevokeLink.self,
         RaiseLinkEpoch.self,
 

@@ -41,6 +41,7 @@ package final class OpenEntry {
 
     var chunks: Chunks { Chunks(entry: self) }
     var manifests: Manifests { Manifests(entry: self) }
+    var quotas: Quotas { Quotas(entry: self) }
     var objects: Objects { Objects(entry: self) }
     var uploads: Uploads { Uploads(entry: self) }
     var secrets: Secrets { Secrets(entry: self) }

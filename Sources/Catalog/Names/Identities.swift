@@ -50,6 +50,14 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
     /// Whether the key is for a backup. Only operators can make such a key, and it opens the drive of a person who
     /// is disabled, too.
     package var isForBackup: Bool { self.text.hasPrefix(Self.backupPrefix) }
+
+    /// Begins the keys that operators create. Users' keys have hexadecimal digits after `HF`.
+    package static let operatorPrefix = "HFOP"
+
+    /// Whether an operator created the key. Such a key may create buckets.
+    package var isFromOperator: Bool {
+        self.isForBackup || self.text.hasPrefix(Self.operatorPrefix)
+    }
 }
 
 /// An entity tag without its quotes (RFC 9110 §8.8.3). For S3 this is the MD5 in hexadecimal. For a

@@ -32,6 +32,7 @@ package struct CopyObject: Command {
     package enum Outcome: CommandOutcome, ConditionalOutcome {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
+        case quotaExceeded
         /// The source no longer has the version that was to be copied.
         case sourceChanged
         case preconditionFailed
@@ -48,6 +49,9 @@ package struct CopyObject: Command {
         else { return .sourceChanged }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
+        guard try entry.objects.hasQuota(for: source.size, replacing: current, in: bucket) else {
+            return .quotaExceeded
+        }
 
         try entry.manifests.retain(source.manifest, in: self.bucket)
         // Must come after `retain`. If an object is copied onto itself, its manifest would
@@ -59,7 +63,7 @@ package struct CopyObject: Command {
             isInline: source.isInline, sealedFor: source.sealedFor, size: source.size,
             modified: entry.now, entityTag: source.entityTag, sha256: source.sha256,
             checksums: source.checksums, attributes: self.attributes ?? source.attributes)
-        entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
+        try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
         return .stored(head.version, at: head.modified)
     }
 }
@@ -88,6 +92,7 @@ extension CopyObject.Outcome {
         switch self {
         case .stored(let version, let time): writer.write(tag: 22, version, time)
         case .noSuchBucket: writer.write(UInt8(21))
+        case .quotaExceeded: writer.write(UInt8(237))
         case .sourceChanged: writer.write(UInt8(25))
         case .preconditionFailed: writer.write(UInt8(23))
         case .noSuchKey: writer.write(UInt8(24))
@@ -99,6 +104,7 @@ extension CopyObject.Outcome {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
         case 21: self = .noSuchBucket
+        case 237: self = .quotaExceeded
         case 25: self = .sourceChanged
         case 23: self = .preconditionFailed
         case 24: self = .noSuchKey

@@ -32,7 +32,7 @@ package struct DeleteVersion: Command {
         let current = try entry.view.head(key, in: name)
         if let current, VersionName(of: current.version) == self.version {
             entry.delete(CatalogFamilies.heads, CatalogKeys.head(key, in: name))
-            try entry.manifests.releaseManifest(of: current, in: name)
+            try objects.release(current, in: name)
             try objects.restoreLatest(of: key, in: name, behind: current.version)
             entry.invalidate(.object(name, key))
             return .versionDeleted(wasMarker: false)

@@ -6,8 +6,35 @@ internal import Wire
 struct Objects {
     let entry: OpenEntry
 
-    /// Makes a version the current one of its key.
-    func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName) {
+    /// Whether the quota allows a new version in place of `current`.
+    ///
+    /// - Parameter heldBytes: What the version's upload counts against the quota already.
+    func hasQuota(
+        for sizeBytes: UInt64, replacing current: ObjectHead?, in bucket: Bucket,
+        heldBytes: UInt64 = 0
+    ) throws(StoreFault) -> Bool {
+        let released = current.map { Self.isKept($0, in: bucket) ? 0 : $0.size } ?? 0
+        let growth =
+            Int64(clamping: sizeBytes)
+            - Int64(clamping: released.adding(Int64(clamping: heldBytes)))
+        return try self.entry.quotas.hasQuota(for: growth, in: bucket)
+    }
+
+    private static func isKept(_ replaced: ObjectHead, in bucket: Bucket) -> Bool {
+        bucket.versioning == .enabled || replaced.version.isNumbered
+    }
+
+    /// Releases the bytes and the quota of a version that is deleted.
+    func release(_ head: ObjectHead, in bucket: BucketName) throws(StoreFault) {
+        try self.entry.manifests.releaseManifest(of: head, in: bucket)
+        try self.entry.quotas.addUsage(-Int64(clamping: head.size), to: bucket)
+    }
+
+    /// Makes a new version the current one of its key.
+    func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName)
+        throws(StoreFault)
+    {
+        try self.entry.quotas.addUsage(Int64(clamping: head.size), to: bucket)
         self.entry.put(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket), head.row)
         self.entry.invalidate(.object(bucket, key))
     }
@@ -20,10 +47,10 @@ struct Objects {
         _ current: ObjectHead?, of key: ObjectKey, in bucket: Bucket
     ) throws(StoreFault) {
         if let current {
-            if bucket.versioning == .enabled || current.version.isNumbered {
+            if Self.isKept(current, in: bucket) {
                 self.keep(.object(current), of: key, in: bucket.name)
             } else {
-                try self.entry.manifests.releaseManifest(of: current, in: bucket.name)
+                try self.release(current, in: bucket.name)
             }
         }
         guard bucket.versioning == .suspended,
@@ -58,7 +85,7 @@ struct Objects {
     ) throws(StoreFault) {
         self.deleteRows(of: version.id, of: key, in: bucket)
         if case .object(let head) = version {
-            try self.entry.manifests.releaseManifest(of: head, in: bucket)
+            try self.release(head, in: bucket)
         }
     }
 

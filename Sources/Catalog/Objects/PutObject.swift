@@ -38,6 +38,7 @@ package struct PutObject: Command {
     package enum Outcome: CommandOutcome, ConditionalOutcome {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
+        case quotaExceeded
         /// The bucket for which the bytes were sealed was deleted. Another bucket has its name, and
         /// has another key.
         case bucketReplaced
@@ -57,6 +58,9 @@ package struct PutObject: Command {
         guard self.content.sealedFor == bucket.version else { return .bucketReplaced }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
+        guard try entry.objects.hasQuota(for: self.size, replacing: current, in: bucket) else {
+            return .quotaExceeded
+        }
         if let chunk = try entry.chunks.condemnedChunk(in: self.content, of: self.bucket.slot) {
             return .chunkCondemned(chunk)
         }
@@ -71,7 +75,7 @@ package struct PutObject: Command {
             sealedFor: bucket.version, size: self.size, modified: entry.now,
             entityTag: self.entityTag, sha256: self.sha256, checksums: self.checksums,
             attributes: self.attributes)
-        entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
+        try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
         return .stored(head.version, at: head.modified)
     }
 }
@@ -113,6 +117,7 @@ extension PutObject.Outcome {
         switch self {
         case .stored(let version, let time): writer.write(tag: 22, version, time)
         case .noSuchBucket: writer.write(UInt8(21))
+        case .quotaExceeded: writer.write(UInt8(237))
         case .bucketReplaced: writer.write(UInt8(30))
         case .preconditionFailed: writer.write(UInt8(23))
         case .noSuchKey: writer.write(UInt8(24))
@@ -125,6 +130,7 @@ extension PutObject.Outcome {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
         case 21: self = .noSuchBucket
+        case 237: self = .quotaExceeded
         case 30: self = .bucketReplaced
         case 23: self = .preconditionFailed
         case 24: self = .noSuchKey

@@ -33,6 +33,7 @@ package struct ChangePerson: Command {
         let before = person
         person.isAdministrator = self.changes.isAdministrator ?? person.isAdministrator
         person.isDisabled = self.changes.isDisabled ?? person.isDisabled
+        person.mayCreateBuckets = self.changes.mayCreateBuckets ?? person.mayCreateBuckets
         person.displayName = self.changes.displayName ?? person.displayName
         person.email = self.changes.email ?? person.email
         if person.isDisabled, !before.isDisabled { person.sessionEpoch += 1 }
@@ -45,13 +46,16 @@ package struct ChangePerson: Command {
 package struct PersonChanges: Equatable, Sendable {
     package var isAdministrator: Bool?
     package var isDisabled: Bool?
+    package var mayCreateBuckets: Bool?
     package var displayName: String?
     package var email: String?
 
     package init() {}
 
     /// Whether they say more than how others see the person.
-    var haveRights: Bool { self.isAdministrator != nil || self.isDisabled != nil }
+    var haveRights: Bool {
+        self.isAdministrator != nil || self.isDisabled != nil || self.mayCreateBuckets != nil
+    }
 }
 
 extension OpenEntry {
@@ -77,6 +81,7 @@ extension PersonChanges: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.isAdministrator) { $0.write($1) }
         writer.writeOptional(self.isDisabled) { $0.write($1) }
+        writer.writeOptional(self.mayCreateBuckets) { $0.write($1) }
         writer.writeOptional(self.displayName) { $0.writeString($1) }
         writer.writeOptional(self.email) { $0.writeString($1) }
     }
@@ -88,6 +93,7 @@ extension PersonChanges: WireMessage {
         }
         self.isAdministrator = try reader.readOptional(flag)
         self.isDisabled = try reader.readOptional(flag)
+        self.mayCreateBuckets = try reader.readOptional(flag)
         self.displayName = try reader.readOptional(label)
         self.email = try reader.readOptional(label)
     }

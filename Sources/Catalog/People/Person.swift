@@ -8,6 +8,8 @@ package struct Person: Equatable, Sendable {
     package var isAdministrator: Bool
     /// A person who is disabled can't sign in, and their sessions and access keys open nothing.
     package var isDisabled = false
+    /// Whether the user may create S3 buckets. Administrators always may.
+    package var mayCreateBuckets = false
     /// How others see the person; empty: by the name.
     package var displayName = ""
     /// A label that administrators set. It signs nobody in.
@@ -57,9 +59,12 @@ package struct PasswordRecord: Equatable, Sendable {
 extension Person: WireMessage {
     /// Version 2 adds the teams at the end. A person without teams is written in version 1.
     private static let versionWithTeams: UInt8 = 2
+    private static let versionWithBuckets: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.teams.isEmpty ? 1 : Self.versionWithTeams)
+        writer.write(
+            self.mayCreateBuckets
+                ? Self.versionWithBuckets : self.teams.isEmpty ? 1 : Self.versionWithTeams)
         writer.write(self.name)
         writer.write(self.created)
         writer.write(self.isAdministrator)
@@ -70,11 +75,11 @@ extension Person: WireMessage {
         writer.writeOptionalMessage(self.invitation)
         writer.write(self.isRemoved)
         writer.write(self.sessionEpoch)
-        if !self.teams.isEmpty { writer.writeMessages(self.teams) }
+        if !self.teams.isEmpty || self.mayCreateBuckets { writer.writeMessages(self.teams) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: Self.versionWithTeams)
+        let version = try reader.readVersion(upTo: Self.versionWithBuckets)
         self.init(
             name: try PersonName(from: &reader), created: try reader.readTimestamp(),
             isAdministrator: try reader.readBool())
@@ -87,6 +92,7 @@ extension Person: WireMessage {
         self.invitation = try reader.readOptionalMessage()
         self.isRemoved = try reader.readBool()
         self.sessionEpoch = try reader.read()
+        self.mayCreateBuckets = version == Self.versionWithBuckets
         if version >= Self.versionWithTeams {
             self.teams = try reader.readMessages(
                 field: "teams", limit: CatalogLimits.teamsPerPerson)

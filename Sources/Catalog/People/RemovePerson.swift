@@ -47,6 +47,7 @@ extension OpenEntry {
     func handOver(
         _ drive: BucketName, from former: PersonName, to heir: PersonName?
     ) throws(StoreFault) {
+        try self.quotas.set(BucketCharges(), of: drive)
         guard let heir else {
             if let tree = try self.tree(of: drive), let root = try tree.view.item(.root) {
                 try tree.purge(root)

@@ -40,6 +40,8 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         DriveJobRows.self,
         MountRows.self,
         PictureRows.self,
+        BucketUsageRows.self,
+        BucketChargeRows.self,
     ]
 
     package let rawValue: UInt8

@@ -69,7 +69,6 @@ package struct CompleteFileUpload: DriveCommand {
         entry.put(
             CatalogFamilies.manifests, CatalogKeys.manifest(self.id.manifest, in: self.drive),
             Manifest.parts(self.parts).row)
-        tree.drive.reservedBytes = tree.drive.reservedBytes.adding(-Int64(clamping: size))
         var details = upload.plan.details
         details.contentHash = self.contentHash
         let file = StoredFile(

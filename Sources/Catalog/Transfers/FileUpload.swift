@@ -101,15 +101,12 @@ extension Uploads {
         try self.set(upload, name)
     }
 
-    /// Gives back the room of a file's upload that ends without a file.
+    /// Deletes the row of a file's upload that ends without a file.
     func endFileUpload(_ name: UploadName) throws(StoreFault) {
         guard let upload = try self.entry.view.fileUpload(name), upload.finished == nil else {
             return
         }
         try self.set(nil, name)
-        guard let tree = try self.entry.tree(of: name.bucket) else { return }
-        tree.drive.reservedBytes = tree.drive.reservedBytes
-            .adding(-Int64(clamping: upload.plan.sizeBytes))
     }
 }
 

@@ -7,9 +7,10 @@ package struct FileUploadsQuery: Query {
     package static let rules = QueryRules(tag: 76, answerTag: 76, mayAnswerFromMemory: false)
 
     package let drive: BucketName
-    package let person: PersonName
+    /// `nil` asks for everybody's, which only the drive's managers may be shown.
+    package let person: PersonName?
 
-    package init(of person: PersonName, in drive: BucketName) {
+    package init(of person: PersonName?, in drive: BucketName) {
         self.drive = drive
         self.person = person
     }
@@ -20,7 +21,7 @@ package struct FileUploadsQuery: Query {
         guard try view.drive(self.drive).owner() != nil else { return .noSuchBucket }
         return .found(
             try view.fileUploads(in: self.drive) {
-                $0.person == self.person && $0.finished == nil
+                $0.person == self.person ?? $0.person && $0.finished == nil
             })
     }
 
@@ -52,12 +53,12 @@ package struct FileUploadQuery: Query {
 extension FileUploadsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.drive)
-        writer.write(self.person)
+        writer.writeOptionalMessage(self.person)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         let drive = try BucketName(from: &reader)
-        self.init(of: try PersonName(from: &reader), in: drive)
+        self.init(of: try reader.readOptionalMessage(PersonName.self), in: drive)
     }
 }
 

@@ -91,6 +91,9 @@ package struct OpenFileUpload: Command {
             return .fileUploadOpened(known)
         }
 
+        if free != nil, let refusal = try self.refusal(ofUploaderAt: found, in: tree) {
+            return .driveRefused(refusal)
+        }
         let id = UploadID(rawValue: entry.version.rawValue)
         var upload = FileUpload(
             id: id, person: self.subject.person, item: found.item?.number ?? tree.takeNumber(),
@@ -102,10 +105,9 @@ package struct OpenFileUpload: Command {
             Upload(
                 id: id, key: Self.key, sealedFor: bucket.version, opened: entry.now,
                 attributes: self.plan.attributes, checksum: nil, isImplicit: false),
-            in: self.drive)
+            // An uploader may be a stranger, so only the chunks that they send take quota.
+            in: self.drive, reservedBytes: free == nil ? self.plan.sizeBytes : 0)
         try entry.uploads.set(upload, uploadName)
-        tree.drive.reservedBytes = tree.drive.reservedBytes
-            .adding(Int64(clamping: self.plan.sizeBytes))
         return .fileUploadOpened(upload)
     }
 
@@ -114,6 +116,19 @@ package struct OpenFileUpload: Command {
         guard let key = ObjectKey("file") else { brokenInvariant("a word is a key") }
         return key
     }()
+
+    /// The most unfinished uploads of one uploader in a drive.
+    private static let maxPerUploader = 100
+
+    private func refusal(
+        ofUploaderAt place: FoundPath, in tree: DriveTree
+    ) throws(StoreFault) -> DriveRefusal? {
+        if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: place) { return refusal }
+        let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
+        let own = all.count { $0.person == self.subject.person && $0.finished == nil }
+        return own < Self.maxPerUploader && all.count < CatalogLimits.fileUploadsPerDrive
+            ? nil : .limitReached
+    }
 
     private func refusal(
         for found: FoundPath, in tree: DriveTree

@@ -11,6 +11,14 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.uploadProgress(name))
     }
 
+    /// What an upload counts against the quota, or 0 if it isn't open.
+    package func heldBytes(of name: UploadName) throws(StoreFault) -> UInt64 {
+        guard let progress = try self.progress(of: name) else { return 0 }
+        if let held = progress.heldBytes { return held }
+        // In earlier releases, only uploads of files counted, with their announced size.
+        return try self.fileUpload(name)?.plan.sizeBytes ?? 0
+    }
+
     package func completedUpload(_ name: UploadName) throws(StoreFault) -> CompletedUpload? {
         try self.row(CatalogFamilies.rows, CatalogKeys.completedUpload(name))
     }

@@ -44,6 +44,7 @@ package struct CompleteUpload: Command {
     package enum Outcome: CommandOutcome, ConditionalOutcome {
         case stored(VersionID, at: Timestamp)
         case noSuchBucket
+        case quotaExceeded
         /// The upload never existed, was aborted, was completed more than
         /// `CatalogLimits.completedUploadLifetime` ago, or has another key.
         case noSuchUpload
@@ -74,6 +75,11 @@ package struct CompleteUpload: Command {
         }
         let current = try entry.view.head(self.key, in: name.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
+        guard
+            try entry.objects.hasQuota(
+                for: self.parts.sizeBytes, replacing: current, in: bucket,
+                heldBytes: progress.heldBytes ?? 0)
+        else { return .quotaExceeded }
 
         try entry.uploads.deleteRows(of: name)
         let manifest = name.id.manifest
@@ -89,7 +95,7 @@ package struct CompleteUpload: Command {
             entityTag: self.entityTag, sha256: self.sha256, checksums: self.checksums,
             attributes: upload.attributes)
         if !upload.isImplicit { try entry.uploads.remember(head, of: upload, in: name) }
-        entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
+        try entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
         return .stored(head.version, at: head.modified)
     }
 }
@@ -132,6 +138,7 @@ extension CompleteUpload.Outcome {
         switch self {
         case .stored(let version, let time): writer.write(tag: 22, version, time)
         case .noSuchBucket: writer.write(UInt8(21))
+        case .quotaExceeded: writer.write(UInt8(237))
         case .noSuchUpload: writer.write(UInt8(41))
         case .uploadChanged(let revision): writer.write(tag: 43) { $0.write(revision) }
         case .uploadCompletedBefore(let version, let time): writer.write(tag: 44, version, time)
@@ -145,6 +152,7 @@ extension CompleteUpload.Outcome {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())
         case 21: self = .noSuchBucket
+        case 237: self = .quotaExceeded
         case 41: self = .noSuchUpload
         case 43: self = .uploadChanged(revision: try reader.read())
         case 44:

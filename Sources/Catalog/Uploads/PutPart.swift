@@ -31,6 +31,7 @@ package struct PutPart: Command {
     package enum Outcome: CommandOutcome {
         case partStored(revision: UInt64, at: Timestamp)
         case noSuchBucket
+        case quotaExceeded
         /// The upload never existed, was aborted or was completed. Or this is so for the inner
         /// upload, or the inner upload isn't implicit.
         case noSuchUpload
@@ -50,6 +51,10 @@ package struct PutPart: Command {
         let bucket = self.upload.bucket
         guard let open = try entry.anyBucket(bucket) else { return .noSuchBucket }
         guard var progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
+        let held = try entry.view.heldBytes(of: self.upload)
+        let willHold = try self.heldBytes(after: held, entry.view)
+        let growth = Int64(clamping: willHold) - Int64(clamping: held)
+        guard try entry.quotas.hasQuota(for: growth, in: open) else { return .quotaExceeded }
         let content: PartContent
         switch self.source {
         case .content(let new):
@@ -75,11 +80,25 @@ package struct PutPart: Command {
         }
         try self.write(content, to: entry)
 
+        try entry.quotas.addUsage(growth, to: bucket)
+        progress.heldBytes = willHold
         progress.revision += 1
         entry.uploads.touch(self.upload, &progress)
         entry.uploads.setProgress(of: self.upload, progress)
         if open.isDrive { try entry.uploads.received(self.number, of: self.upload) }
         return .partStored(revision: progress.revision, at: entry.now)
+    }
+
+    /// What the upload counts against the quota with this part.
+    private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreFault) -> UInt64 {
+        // An implicit upload ends with its request, and is checked then.
+        guard try view.upload(self.upload)?.isImplicit == false else { return held }
+        let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: self.upload.bucket)
+        let replaced = try view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
+        let sum = held.adding(-Int64(clamping: replaced?.size ?? 0))
+            .adding(Int64(clamping: self.size))
+        guard let file = try view.fileUpload(self.upload) else { return sum }
+        return min(max(sum, held), file.plan.sizeBytes)
     }
 
     private func write(_ content: PartContent, to entry: OpenEntry) throws(StoreFault) {
@@ -192,6 +211,7 @@ extension PutPart.Outcome {
                 $0.write(time)
             }
         case .noSuchBucket: writer.write(UInt8(21))
+        case .quotaExceeded: writer.write(UInt8(237))
         case .noSuchUpload: writer.write(UInt8(41))
         case .bucketReplaced: writer.write(UInt8(30))
         case .uploadChanged(let revision): writer.write(tag: 43) { $0.write(revision) }
@@ -204,6 +224,7 @@ extension PutPart.Outcome {
         switch try reader.read(UInt8.self) {
         case 42: self = .partStored(revision: try reader.read(), at: try reader.readTimestamp())
         case 21: self = .noSuchBucket
+        case 237: self = .quotaExceeded
         case 41: self = .noSuchUpload
         case 30: self = .bucketReplaced
         case 43: self = .uploadChanged(revision: try reader.read())

@@ -86,6 +86,9 @@ package struct UploadProgress: Equatable, Sendable {
     package var revision: UInt64
     /// The log time at which the last part came, accurate to `CatalogLimits.uploadTouchInterval`.
     package var touched: Timestamp
+    /// What the upload counts against the quota: its parts, or the size that it has reserved. It is
+    /// `nil` in rows of earlier releases; see `CatalogView.heldBytes`.
+    var heldBytes: UInt64?
 
     package init(revision: UInt64, touched: Timestamp) {
         self.revision = revision
@@ -190,15 +193,19 @@ extension Upload: WireMessage {
 }
 
 extension UploadProgress: WireMessage {
+    private static let versionWithHeldBytes: UInt8 = 2
+
     package func encode(into writer: inout ByteWriter) {
-        writer.write(formatVersion)
+        writer.write(self.heldBytes == nil ? formatVersion : Self.versionWithHeldBytes)
         writer.write(self.revision)
         writer.write(self.touched)
+        if let heldBytes { writer.write(heldBytes) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        try reader.readVersion(formatVersion)
+        let version = try reader.readVersion(upTo: Self.versionWithHeldBytes)
         self.init(revision: try reader.read(), touched: try reader.readTimestamp())
+        if version == Self.versionWithHeldBytes { self.heldBytes = try reader.read(UInt64.self) }
     }
 }
 

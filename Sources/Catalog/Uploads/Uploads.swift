@@ -7,25 +7,33 @@ struct Uploads {
     let entry: OpenEntry
 
     /// Makes the rows of an upload, apart from its place in listings.
-    func open(_ upload: Upload, in bucket: BucketName) throws(StoreFault) {
+    ///
+    /// - Parameter reservedBytes: Counts against the quota before any part arrives.
+    func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreFault)
+    {
         try self.forgetCompleted()
         let name = UploadName(bucket: bucket, id: upload.id)
         let now = self.entry.now
         self.entry.put(CatalogFamilies.rows, CatalogKeys.upload(name), upload.row)
-        self.setProgress(of: name, UploadProgress(revision: 0, touched: now))
+        var progress = UploadProgress(revision: 0, touched: now)
+        progress.heldBytes = reservedBytes
+        self.setProgress(of: name, progress)
+        try self.entry.quotas.addUsage(Int64(clamping: reservedBytes), to: bucket)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.uploadAge(name, touched: now), [])
     }
 
     /// Ends an upload and queues its parts for release.
     func end(_ name: UploadName) throws(StoreFault) {
-        try self.endFileUpload(name)
         try self.deleteRows(of: name)
+        try self.endFileUpload(name)
         self.entry.manifests.doom(.all, of: name.id.manifest, in: name.bucket)
     }
 
-    /// Deletes all rows of an upload except those of its parts. Ignores missing rows: they must not
-    /// stop all voters of a group at the same entry.
+    /// Deletes all rows of an upload except those of its parts, and releases its quota. Ignores
+    /// missing rows: they must not stop all voters of a group at the same entry.
     func deleteRows(of name: UploadName) throws(StoreFault) {
+        let held = try self.entry.view.heldBytes(of: name)
+        try self.entry.quotas.addUsage(-Int64(clamping: held), to: name.bucket)
         let upload = try self.entry.view.upload(name)
         let progress = try self.entry.view.progress(of: name)
         self.entry.delete(CatalogFamilies.rows, CatalogKeys.upload(name))

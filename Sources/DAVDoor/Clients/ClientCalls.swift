@@ -150,7 +150,7 @@ enum ClientCalls {
             try await request.drives.ask(
                 DriveQuery(request.person.drive, for: request.subject), deadline: request.deadline)
         }
-        let used = use.root.bytes
+        let used = use.root.bytes + use.row.reservedBytes
         var quota: [JSONValue.Member] = [.init("used", .integer(used))]
         if let total = use.row.quotaBytes {
             let share = total > 0 ? Double(used) / Double(total) * 100 : 100

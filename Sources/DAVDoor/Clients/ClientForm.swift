@@ -24,7 +24,7 @@ struct ClientForm {
             bytes += next
         }
         let type = exchange.head.fields.text("content-type")?.lowercased() ?? ""
-        guard bytes.isEmpty || !type.hasPrefix("multipart/") else {
+        guard bytes.isEmpty || !type.hasBytePrefix("multipart/") else {
             throw DAVProblem(.unsupportedMediaType, "The body must be a URL-encoded form or JSON")
         }
         guard type.contains("json") else {

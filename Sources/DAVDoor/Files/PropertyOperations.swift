@@ -149,7 +149,7 @@ enum PropertyOperations {
         do throws(DriveFault) {
             let use = try await request.drives.ask(
                 DriveQuery(drive, for: request.subject), deadline: request.deadline)
-            return use.row.quotaBytes.map { Int64(clamping: $0 - min($0, use.root.bytes)) }
+            return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
                 ?? ClientHabits(request.head).unlimitedRoom
         } catch {
             guard case .refused = error else { throw DAVProblem(error) }

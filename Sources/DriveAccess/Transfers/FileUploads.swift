@@ -174,9 +174,25 @@ package struct FileUploads: Sendable {
     package func cancel(
         _ name: UploadName, by subject: Subject, deadline: Instant
     ) async throws(DriveFault) {
-        let upload = try await self.upload(name, of: subject, deadline: deadline)
-        guard upload.finished == nil else { throw .refused(.noSuchUpload) }
+        let upload: FileUpload?
+        do throws(DriveFault) {
+            upload = try await self.all(in: name.bucket, for: subject, deadline: deadline)
+                .first { $0.id == name.id }
+        } catch {
+            guard case .refused = error else { throw error }
+            upload = try await self.upload(name, of: subject, deadline: deadline)
+        }
+        guard let upload, upload.finished == nil else { throw .refused(.noSuchUpload) }
         _ = try await self.drives.submit(AbortUpload(upload: name), deadline: deadline)
+    }
+
+    /// Everybody's unfinished uploads in a drive. Its managers may see and cancel them.
+    package func all(
+        in drive: BucketName, for subject: Subject, deadline: Instant
+    ) async throws(DriveFault) -> [FileUpload] {
+        let use = try await self.drives.ask(DriveQuery(drive, for: subject), deadline: deadline)
+        guard use.role == .manager else { throw .refused(.forbidden) }
+        return try await self.drives.ask(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
     }
 
     // MARK: Sums

@@ -104,6 +104,8 @@ enum DriveOperations {
             Member("file_bytes", .size(use.root.bytes)),
             Member("version_bytes", .size(use.row.versionBytes)),
             Member("trash_bytes", .size(use.row.trashBytes)),
+            Member("upload_bytes", .size(use.uploadBytes)),
+            Member("bucket_bytes", .size(use.buckets.totalBytes)),
             Member("files", .size(use.root.sums?.files ?? 0)),
             Member("folders", .size(use.root.sums?.folders ?? 0)),
             Member("change", .text(String(use.root.change.rawValue))),

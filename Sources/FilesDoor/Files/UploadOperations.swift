@@ -91,6 +91,17 @@ enum UploadOperations {
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let subject = try request.subject
+        if request.parameter("drive") != nil {
+            let drive = try DriveOperations.drive(request)
+            let uploads = try await solving { () throws(DriveFault) in
+                try await FileUploads(request.drives).all(
+                    in: drive, for: subject, deadline: request.exchange.deadline)
+            }
+            let documents = uploads.map {
+                JSONValue.object(self.members(of: $0, UploadName(bucket: drive, id: $0.id)))
+            }
+            return await request.respond(.ok, .object([Member("uploads", .array(documents))]))
+        }
         var drives = try await DriveOperations.drives(request)
         for drive in try await ShareOperations.shares(request).map(\.notice.item.drive)
         where !drives.contains(drive) {
@@ -276,6 +287,7 @@ enum UploadOperations {
         let file = upload.finished?.item ?? upload.item
         return [
             Member("id", .text(self.id(name))),
+            Member("username", .text(upload.person.text)),
             Member("file_id", .text(FileDocument.id(file, in: name.bucket))),
             Member("name", .text(upload.name.description)),
             Member("parent_id", .text(FileDocument.id(upload.folder, in: name.bucket))),

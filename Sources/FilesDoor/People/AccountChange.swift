@@ -9,6 +9,7 @@ enum AccountChange: String {
     case enabled
     case profile
     case quota
+    case buckets
 
     static func text(_ changes: [AccountChange], of account: String) -> String {
         guard !changes.isEmpty else { return account }

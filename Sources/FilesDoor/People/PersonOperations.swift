@@ -95,7 +95,8 @@ enum PersonOperations {
         person.isAdministrator = try document.flag("administrator")
         person.quotaBytes = try document.number("quota_bytes")
         person.password = try document.text("password")
-        let changes = try self.changes(document)
+        var changes = try self.changes(document)
+        changes.mayCreateBuckets = try document.choice("may_create_buckets")
         let new = person
         let deadline = request.exchange.deadline
         let secret = try await solving { () throws(AccountFault) in
@@ -143,6 +144,7 @@ enum PersonOperations {
         var changes = try self.changes(document)
         changes.isAdministrator = try document.choice("administrator")
         changes.isDisabled = try document.choice("disabled")
+        changes.mayCreateBuckets = try document.choice("may_create_buckets")
         guard name != (try request.person) || changes.isDisabled != true else {
             throw Problem(.conflict, "is-yourself", "You can't disable yourself")
         }
@@ -166,6 +168,7 @@ enum PersonOperations {
             noted.append(isAdministrator ? .promoted : .demoted)
         }
         if let isDisabled = changes.isDisabled { noted.append(isDisabled ? .disabled : .enabled) }
+        if changes.mayCreateBuckets != nil { noted.append(.buckets) }
         if changes.displayName != nil || changes.email != nil { noted.append(.profile) }
         return noted
     }
@@ -253,6 +256,7 @@ enum PersonOperations {
             Member("email", .text(person.email)),
             Member("administrator", .bool(person.isAdministrator)),
             Member("disabled", .bool(person.isDisabled)),
+            Member("may_create_buckets", .bool(person.mayCreateBuckets)),
             Member("created_at", .text(ISOTime.text(person.created))),
         ])
     }

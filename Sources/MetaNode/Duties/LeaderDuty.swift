@@ -61,7 +61,7 @@ struct Leadership: Sendable {
     /// Everything that the leader of a data group does in the background, one line for each duty.
     private static let duties: [any LeaderDuty.Type] = [
         Sweeper.self, Placer.self, Auditor.self, VersionExpiry.self, RowEnding.self,
-        ShareDelivery.self, JobRevival.self, SlotMover.self,
+        ShareDelivery.self, JobRevival.self, SlotMover.self, BucketAccounting.self,
     ]
 
     init(_ meta: MetaNode, _ group: GroupID, _ term: Term) {

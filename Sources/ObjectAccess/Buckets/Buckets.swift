@@ -117,14 +117,25 @@ package final class Buckets: Sendable {
         case alreadyOwned
     }
 
+    /// What the owner's quota leaves for a bucket. See `BucketUsage.limitBytes`.
+    package func limitBytes(
+        for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
+    ) async throws(AccessFault) -> UInt64? {
+        guard let user = PersonName(owner.text) else { return nil }
+        return try await self.metadata.asking { () throws(ClusterFault) in
+            try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)
+        }?.limitBytes(for: name)
+    }
+
     package func createBucket(
-        _ name: BucketName, owner: OwnerID, deadline: Instant
+        _ name: BucketName, owner: OwnerID, limitBytes: UInt64? = nil, deadline: Instant
     ) async throws(AccessFault) -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
             let wrapped = try await self.metadata.asking { () throws(ClusterFault) in
                 try await self.metadata.cluster.makeBucketKey(for: name, deadline: deadline)
             }
-            let create = CreateBucket(name: name, owner: owner, wrappedKey: wrapped.bytes)
+            let create = CreateBucket(
+                name: name, owner: owner, wrappedKey: wrapped.bytes, limitBytes: limitBytes)
             switch try await self.metadata.submit(create, deadline: deadline) {
             case .bucketCreated: return .created
             case .bucketAlreadyOwned: return .alreadyOwned

@@ -47,7 +47,7 @@ extension BodyWriter {
                 .bucketNotEmpty, .bucketTaken, .preconditionFailed, .forbidden, .unusablePath,
                 .encodedContent,
                 .bodyMismatch,
-                .bodyIncomplete, .bodyTooLarge, .source, .unreadable:
+                .bodyIncomplete, .bodyTooLarge, .source, .unreadable, .quotaExceeded:
                 break
             }
             throw error

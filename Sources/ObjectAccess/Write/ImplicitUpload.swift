@@ -45,6 +45,7 @@ package struct ImplicitUpload: Sendable {
         switch outcome {
         case .partStored(let revision, _): self.revision = revision
         case .noSuchBucket: throw .noSuchBucket(self.name.bucket)
+        case .quotaExceeded: throw .quotaExceeded
         case .chunkCondemned: throw writer.commitCondemned()
         case .noSuchUpload, .bucketReplaced:
             throw .unavailable("the upload of a long body was ended meanwhile")

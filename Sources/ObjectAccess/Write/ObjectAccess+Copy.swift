@@ -105,6 +105,7 @@ extension ObjectAccess {
                         version: version, modified: modified, entityTag: head.entityTag,
                         checksums: head.checksums, sizeBytes: head.size))
             case .sourceChanged: continue
+            case .quotaExceeded: throw .quotaExceeded
             case .preconditionFailed: throw .preconditionFailed
             case .noSuchKey: throw .noSuchKey
             case .noSuchBucket: throw .noSuchBucket(target.bucket)

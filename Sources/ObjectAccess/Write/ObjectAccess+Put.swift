@@ -141,6 +141,7 @@ extension ObjectAccess {
         case .stored(let version, let modified): return (version, modified)
         case .preconditionFailed: throw .preconditionFailed
         case .noSuchKey: throw .noSuchKey
+        case .quotaExceeded: throw .quotaExceeded
         case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .chunkCondemned: throw self.bodies.commitCondemned()
@@ -155,6 +156,7 @@ extension ObjectAccess {
         case .stored(let version, let modified): return (version, modified)
         case .preconditionFailed: throw .preconditionFailed
         case .noSuchKey: throw .noSuchKey
+        case .quotaExceeded: throw .quotaExceeded
         case .noSuchBucket: throw .noSuchBucket(bucket)
         case .noSuchUpload: throw .noSuchUpload
         case .uploadChanged, .uploadCompletedBefore:

@@ -145,6 +145,7 @@ extension ObjectAccess {
         case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
         case .bucketReplaced: throw self.buckets.bucketReplaced(bucket)
         case .noSuchUpload: throw .noSuchUpload
+        case .quotaExceeded: throw .quotaExceeded
         case .chunkCondemned: throw self.bodies.commitCondemned()
         case .uploadChanged, .malformed:
             throw .broken("the upload of a long part was changed by another edge")
@@ -207,7 +208,9 @@ extension ObjectAccess {
             let outcome = try await self.metadata.submit(complete, deadline: deadline)
             switch outcome {
             case .uploadChanged, .uploadCompletedBefore: continue
-            case .stored, .noSuchBucket, .noSuchUpload, .preconditionFailed, .noSuchKey: break
+            case .stored, .noSuchBucket, .noSuchUpload, .preconditionFailed, .noSuchKey,
+                .quotaExceeded:
+                break
             }
             let stored = try self.version(storedBy: outcome, in: bucket)
             self.counters.writes.uploadsCompleted.add()

@@ -29,11 +29,17 @@ package enum BucketOperations {
         }
         let body = try await request.collectBody()
         if !body.isEmpty { try self.check(XMLElement.read(request: body)) }
+        do throws(Refusal) {
+            try await request.authority.authoriseCreation(
+                of: name, by: request.requester.principal, deadline: request.deadline)
+        } catch { throw S3Refusal(error) }
         // An owner may create a bucket again, as in Amazon's first region: a client that did not
         // receive the response repeats the request.
         _ = try await refusing { () throws(AccessFault) in
-            try await request.access.buckets.createBucket(
-                name, owner: request.owner, deadline: request.deadline)
+            let limit = try await request.access.buckets.limitBytes(
+                for: name, ownedBy: request.owner, deadline: request.deadline)
+            return try await request.access.buckets.createBucket(
+                name, owner: request.owner, limitBytes: limit, deadline: request.deadline)
         }
         var fields = request.exchange.makeFields()
         fields.addChecked("Location", "/\(name)")

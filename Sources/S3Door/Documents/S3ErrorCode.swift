@@ -54,6 +54,8 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
     case noSuchVersion = "NoSuchVersion"
     case notImplemented = "NotImplemented"
     case preconditionFailed = "PreconditionFailed"
+    /// As in Ceph. Amazon has no quotas.
+    case quotaExceeded = "QuotaExceeded"
     case requestTimeout = "RequestTimeout"
     case serviceUnavailable = "ServiceUnavailable"
     case signatureDoesNotMatch = "SignatureDoesNotMatch"
@@ -139,6 +141,7 @@ package enum S3ErrorCode: String, CaseIterable, Sendable {
         case .noSuchVersion: .shared(.noSuchVersion)
         case .notImplemented: .shared(.notImplemented)
         case .preconditionFailed: .shared(.preconditionFailed)
+        case .quotaExceeded: .shared(.quotaExceeded)
         case .requestTimeout: .shared(.bodyTooSlow)
         case .serviceUnavailable: .shared(.unavailable)
         case .signatureDoesNotMatch: .shared(.wrongSignature)

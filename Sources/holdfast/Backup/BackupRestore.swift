@@ -149,6 +149,7 @@ struct BackupRestore {
         var changes = PersonChanges()
         changes.isAdministrator = entry.administrator
         changes.isDisabled = entry.disabled
+        changes.mayCreateBuckets = entry.mayCreateBuckets
         changes.displayName = entry.displayName
         changes.email = entry.email
         let wanted = changes

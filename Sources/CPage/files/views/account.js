@@ -16,6 +16,7 @@ export class AccountView {
     element;
     #profile = element("section", {class: "card person"});
     #space = element("section", {class: "card"});
+    #uploads = element("section", {class: "card", hidden: true});
     #sessions = element("section", {class: "card"});
     #keys;
     #factor = new SecondFactorCard();
@@ -29,7 +30,7 @@ export class AccountView {
         this.element = element("div", {class: "view account"},
             element("header", {class: "top"}, element("h1", {}, "Account")),
             element("div", {class: "cards"},
-                this.#profile, this.#space, this.#factor.element, this.#sessions,
+                this.#profile, this.#space, this.#uploads, this.#factor.element, this.#sessions,
                 this.#keys.element));
         this.#showPerson();
         this.showUse(person.drive);
@@ -41,7 +42,7 @@ export class AccountView {
         this.#person = person;
         this.#showPerson();
         this.showUse(person.drive);
-        await Promise.all([this.#loadSessions(), this.#keys.load(), this.#factor.load()]);
+        await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#factor.load()]);
     }
 
     close() {}
@@ -72,6 +73,10 @@ export class AccountView {
             {key: "files", title: "Files", bytes: drive.file_bytes},
             {key: "versions", title: "Older versions", bytes: drive.version_bytes},
             {key: "trash", title: "Trash", bytes: drive.trash_bytes},
+            ...[
+                {key: "buckets", title: "Buckets", bytes: drive.bucket_bytes},
+                {key: "unfinished", title: "Unfinished uploads", bytes: drive.upload_bytes},
+            ].filter(({bytes}) => Number(bytes) > 0),
         ];
         const used = parts.reduce((sum, {bytes}) => sum + Number(bytes), 0);
         const quota = drive.quota_bytes === null ? null : Number(drive.quota_bytes);
@@ -91,6 +96,28 @@ export class AccountView {
             element("p", {class: "hint"},
                 `${format.count(drive.files, "file")} in ${format.count(drive.folders, "folder")}. `
                 + "Versions and trash are kept for 30 days and make room when it is needed."));
+    }
+
+    /** Lists everybody's unfinished uploads to the drive, since they count against its quota. */
+    async #loadUploads() {
+        const {uploads} = await send("GET", `uploads?drive=${this.#person.username}`);
+        this.#uploads.hidden = uploads.length === 0;
+        this.#uploads.replaceChildren(...uploads.length === 0 ? [] : [
+            element("h2", {}, "Unfinished uploads"),
+            element("ul", {class: "plain-list"}, uploads.map(upload => element("li", {},
+                element("div", {}, element("strong", {}, upload.name), element("small", {},
+                    `${format.size(upload.size)} · ${upload.username} · ${format.fullDate(upload.created_at)}`)),
+                button("Cancel", () => this.#cancel(upload), {"aria-label": `Cancel the upload of ${upload.name}`})))),
+        ]);
+    }
+
+    async #cancel(upload) {
+        try {
+            await send("DELETE", `uploads/${upload.id}`);
+            await this.open();
+        } catch (error) {
+            report(error, `Couldn’t cancel the upload of “${upload.name}”`);
+        }
     }
 
     async #loadSessions() {

@@ -29,6 +29,7 @@ const actions = {
 const changesOfAccount = {
     created: "Created the account", promoted: "Made an administrator", demoted: "No administrator any more",
     disabled: "Disabled", enabled: "Enabled", profile: "Changed the profile", quota: "Changed the space",
+    buckets: "Changed the permission to create buckets",
 };
 
 /** No drive has such a name. */

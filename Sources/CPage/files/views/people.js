@@ -94,6 +94,11 @@ export class PeopleView {
                     "is an administrator now", `holdfast person promote ${username}`,
                     {title: `Make ${username} an administrator?`, answer: "Make an administrator",
                         text: "They can then manage all people and teams, and also remove you."})),
+            !administrator && (person.may_create_buckets
+                ? change("Don’t allow new buckets", "block", {may_create_buckets: false},
+                    "can no longer create buckets", `holdfast person deny-buckets ${username}`)
+                : change("Allow creating buckets", "check", {may_create_buckets: true},
+                    "can create buckets now", `holdfast person allow-buckets ${username}`)),
             isOther && (disabled
                 ? change("Enable", "check", {disabled: false}, "can sign in again",
                     `holdfast person enable ${username}`)

@@ -183,7 +183,8 @@ export class Shell {
             element("nav", {"aria-label": "Views"}, links), this.#use);
     }
 
-    showUse({file_bytes: used, quota_bytes: quota}) {
+    showUse({file_bytes: files, upload_bytes: uploads, bucket_bytes: buckets, quota_bytes: quota}) {
+        const used = Number(files) + Number(uploads) + Number(buckets);
         const limit = quota === null ? "" : ` of ${format.size(quota)}`;
         const meter = quota === null ? null : element("meter",
             {min: 0, max: quota, value: used, high: quota * 0.9, "aria-label": "Space in use"});

@@ -1,0 +1,68 @@
+package import OrderedStorage
+internal import Primitives
+
+/// Adds up what a bucket holds in one snapshot, a bounded number of rows at a time.
+package struct BucketCount: Sendable {
+    private static let maxRowsPerStep = 2_000
+
+    private enum Part: CaseIterable { case heads, versions, uploads }
+
+    private let view: CatalogView
+    private let bucket: BucketName
+    private var parts = Part.allCases[...]
+    /// The last key that was counted in the first of `parts`.
+    private var last: [UInt8]?
+    /// What `BucketUsage` lacks. Later commands don't change the difference, so it can be added
+    /// at any time. Valid when `isDone`.
+    package private(set) var correctionBytes: Int64
+
+    package var isDone: Bool { self.parts.isEmpty }
+
+    package init(
+        of bucket: BucketName, ownedBy owner: OwnerID, in snapshot: CatalogView
+    ) throws(StoreFault) {
+        self.view = snapshot
+        self.bucket = bucket
+        self.correctionBytes = try 0 &- snapshot.usage(of: bucket, ownedBy: owner).balance
+    }
+
+    /// Returns the count after one more step.
+    package func advanced() throws(StoreFault) -> Self {
+        guard let part = self.parts.first else { return self }
+        let family = part == .heads ? CatalogFamilies.heads : CatalogFamilies.rows
+        let prefix =
+            switch part {
+            case .heads: CatalogKeys.members(of: self.bucket)
+            case .versions: CatalogKeys.versions(of: self.bucket)
+            case .uploads: CatalogKeys.key(.uploadProgress) { $0.write(membersOf: self.bucket) }
+            }
+        let cursor = self.view.scan(family, KeyRange(prefix: prefix))
+        if let last { cursor.seek(last + [0]) }
+        var next = self
+        for _ in 0..<Self.maxRowsPerStep {
+            guard let row = try cursor.next() else {
+                (next.parts, next.last) = (self.parts.dropFirst(), nil)
+                break
+            }
+            next.last = row.key
+            let size = try Self.size(in: row.value, of: part, family, row.key)
+            next.correctionBytes &+= Int64(clamping: size)
+        }
+        return next
+    }
+
+    private static func size(
+        in value: [UInt8], of part: Part, _ family: Family, _ key: [UInt8]
+    ) throws(StoreFault) -> UInt64 {
+        switch part {
+        case .heads: return try CatalogView.decode(value, of: family, key, as: ObjectHead.self).size
+        case .versions:
+            let version: ObjectVersion = try CatalogView.decode(value, of: family, key)
+            if case .object(let head) = version { return head.size }
+            return 0
+        case .uploads:
+            let progress: UploadProgress = try CatalogView.decode(value, of: family, key)
+            return progress.heldBytes ?? 0
+        }
+    }
+}

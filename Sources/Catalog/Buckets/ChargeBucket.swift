@@ -1,0 +1,120 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Counts a bucket's size against the quota of its owner's drive. See `BucketUsage`.
+package struct ChargeBucket: Command {
+    package static let rules = CommandRules(
+        tag: 236, scope: .dataGroups, proposer: .metaNode, mayRepeat: true)
+
+    package let bucket: BucketName
+    package let owner: PersonName
+    /// Replaces the bucket's previous charge.
+    package let sizeBytes: UInt64
+
+    package init(_ bucket: BucketName, sizeBytes: UInt64, to owner: PersonName) {
+        self.bucket = bucket
+        self.owner = owner
+        self.sizeBytes = sizeBytes
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case bucketCharged = 236
+        case noSuchDrive = 93
+        /// `BucketCharges.maxBuckets` other buckets are charged.
+        case limitReached = 5
+    }
+
+    package var slot: Slot? { self.owner.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+        let drive = self.owner.drive
+        guard try entry.tree(of: drive)?.owner == self.owner.owner else { return .noSuchDrive }
+        var charges = try entry.view.bucketCharges(of: drive)
+        charges.entries.removeAll { $0.bucket == self.bucket }
+        if self.sizeBytes > 0 {
+            guard charges.entries.count < BucketCharges.maxBuckets else { return .limitReached }
+            let size = min(self.sizeBytes, BucketCharges.maxChargeBytes)
+            charges.entries.append(BucketCharges.Entry(bucket: self.bucket, sizeBytes: size))
+        }
+        try entry.quotas.set(charges, of: drive)
+        return .bucketCharged
+    }
+}
+
+/// The sizes of the non-empty buckets of a drive's owner. `Drive.reservedBytes` includes their sum.
+package struct BucketCharges: Equatable, Sendable {
+    /// An owner with a quota can store data in this many buckets.
+    fileprivate static let maxBuckets = 1_000
+    /// Keeps the sum from overflowing.
+    fileprivate static let maxChargeBytes: UInt64 = 1 << 52
+
+    fileprivate struct Entry: Equatable, Sendable {
+        let bucket: BucketName
+        let sizeBytes: UInt64
+    }
+
+    fileprivate var entries: [Entry] = []
+
+    init() {}
+
+    package var totalBytes: UInt64 { self.entries.reduce(0) { $0 &+ $1.sizeBytes } }
+
+    package func sizeBytes(of bucket: BucketName) -> UInt64 {
+        self.entries.first { $0.bucket == bucket }?.sizeBytes ?? 0
+    }
+}
+
+extension DriveUse {
+    /// What the quota leaves for one bucket of the drive's owner, or `UInt64.max` without a quota.
+    package func limitBytes(for bucket: BucketName) -> UInt64 {
+        let charged = self.buckets.sizeBytes(of: bucket)
+        var others = self.row
+        others.reservedBytes = others.reservedBytes.adding(-Int64(clamping: charged))
+        guard let free = others.freeBytes(beside: self.root) else { return .max }
+        return charged > 0 || self.buckets.entries.count < BucketCharges.maxBuckets ? free : 0
+    }
+}
+
+enum BucketChargeRows: SlotRowKind {
+    static let section: UInt8 = 37
+    static let firstByte: CatalogKeys.Kind? = .bucketCharges
+
+    static func key(of drive: BucketName) -> [UInt8] {
+        CatalogKeys.key(.bucketCharges) { $0.write(membersOf: drive) }
+    }
+}
+
+extension BucketCharges: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.writeArray(self.entries) {
+            $0.write($1.bucket)
+            $0.write($1.sizeBytes)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatFault) {
+        try reader.readVersion(Self.formatVersion)
+        self.entries = try reader.readArray(field: "buckets", limit: Self.maxBuckets) {
+            (reader) throws(FormatFault) in
+            Entry(bucket: try BucketName(from: &reader), sizeBytes: try reader.read())
+        }
+    }
+}
+
+extension ChargeBucket: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.bucket)
+        writer.write(self.owner)
+        writer.write(self.sizeBytes)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatFault) {
+        self.bucket = try BucketName(from: &reader)
+        self.owner = try PersonName(from: &reader)
+        self.sizeBytes = try reader.read()
+    }
+}

@@ -1,0 +1,52 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
+/// Counts buckets and unfinished uploads against their owners' quotas.
+struct Quotas {
+    let entry: OpenEntry
+
+    /// Whether the owner's quota allows a bucket or a drive to grow by this many bytes.
+    func hasQuota(for growthBytes: Int64, in bucket: Bucket) throws(StoreFault) -> Bool {
+        guard growthBytes > 0 else { return true }
+        guard bucket.isDrive else {
+            let usage = try self.entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
+            return usage.sizeBytes.adding(growthBytes) <= usage.limitBytes ?? .max
+        }
+        guard let tree = try self.entry.tree(of: bucket.name), let root = try tree.view.item(.root)
+        else { return true }
+        return UInt64(growthBytes) <= tree.drive.freeBytes(beside: root) ?? .max
+    }
+
+    /// Counts bytes against the quota: in a bucket's usage, or as reserved in a drive.
+    func addUsage(_ bytes: Int64, to name: BucketName) throws(StoreFault) {
+        guard bytes != 0, let bucket = try self.entry.anyBucket(name) else { return }
+        guard bucket.isDrive else {
+            var usage = try self.entry.view.usage(of: name, ownedBy: bucket.owner)
+            usage.balance &+= bytes
+            return self.set(usage)
+        }
+        guard let tree = try self.entry.tree(of: name) else { return }
+        tree.drive.reservedBytes = tree.drive.reservedBytes.adding(bytes)
+    }
+
+    func set(_ usage: BucketUsage) {
+        let key = BucketUsageRows.key(of: usage.bucket, ownedBy: usage.owner)
+        self.entry.put(CatalogFamilies.rows, key, usage.encoded)
+    }
+
+    func deleteUsage(of bucket: BucketName, ownedBy owner: OwnerID) {
+        self.entry.delete(CatalogFamilies.rows, BucketUsageRows.key(of: bucket, ownedBy: owner))
+    }
+
+    /// Replaces a drive's charges, and adjusts its reserved bytes.
+    func set(_ charges: BucketCharges, of drive: BucketName) throws(StoreFault) {
+        let before = try self.entry.view.bucketCharges(of: drive)
+        guard charges != before else { return }
+        try self.addUsage(
+            Int64(clamping: charges.totalBytes) - Int64(clamping: before.totalBytes), to: drive)
+        try self.entry.slotRows.set(
+            BucketChargeRows.self, BucketChargeRows.key(of: drive),
+            to: charges == BucketCharges() ? nil : charges.encoded)
+    }
+}

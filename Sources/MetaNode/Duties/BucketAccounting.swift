@@ -1,0 +1,109 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import OrderedStorage
+import Primitives
+import Telemetry
+
+/// Charges the group's buckets to their owners' drives, and renews their limits from the owners'
+/// quotas. It proposes nothing while nothing changes. See `BucketUsage`.
+struct BucketAccounting: LeaderDuty {
+    static let name = "bucket accounting"
+    private let lead: Leadership
+    /// Buckets of earlier releases have no usage row, so a new leader looks for them once.
+    private var hasCountedOldBuckets = false
+    /// Where the next step goes on, or `nil` between two rounds.
+    private var last: BucketUsage?
+
+    private static let period: Duration = .seconds(5)
+    private static let stepPause: Duration = .milliseconds(20)
+    private static let bucketsPerStep = 500
+    private static let timeout: Duration = .seconds(2)
+
+    init(_ lead: Leadership) { self.lead = lead }
+
+    mutating func usualPause() -> Duration { Self.period }
+
+    mutating func step() async throws(StoreFault) -> Duration? {
+        if !self.hasCountedOldBuckets {
+            self.hasCountedOldBuckets = try await self.countOldBuckets()
+        }
+        let last = self.last
+        let usages =
+            try await self.lead.read { (view) throws(StoreFault) in
+                try view.usages(after: last, limit: Self.bucketsPerStep)
+            } ?? []
+        // It may have come from a group that hadn't counted it yet.
+        for usage in usages where !usage.isCounted { _ = try await self.count(usage) }
+        for owner in Set(usages.map(\.owner)).sorted() {
+            guard let user = PersonName(owner.text) else { continue }
+            do throws(ClusterFault) {
+                try await self.settle(usages.filter { $0.owner == owner }, with: user)
+            } catch {
+                // The limits stay as they are, and the next round tries again.
+            }
+        }
+        self.last = usages.count == Self.bucketsPerStep ? usages.last : nil
+        return self.last == nil ? nil : Self.stepPause
+    }
+
+    private func settle(_ usages: [BucketUsage], with owner: PersonName) async throws(ClusterFault)
+    {
+        let cluster = self.lead.cluster
+        let drive = try await cluster.ownDrive(of: owner, deadline: self.lead.now + Self.timeout)
+        for usage in usages {
+            let charged = drive?.buckets.sizeBytes(of: usage.bucket) ?? 0
+            // A bucket is only charged while it has a limit, which keeps its row after a deletion.
+            if drive != nil, usage.limitBytes != nil, charged != usage.sizeBytes {
+                _ = try await cluster.submit(
+                    ChargeBucket(usage.bucket, sizeBytes: usage.sizeBytes, to: owner),
+                    deadline: self.lead.now + Self.timeout)
+            }
+            let limit = usage.isDeleted ? nil : drive?.limitBytes(for: usage.bucket)
+            guard limit != usage.limitBytes else { continue }
+            let set = SetBucketLimit(limit, of: usage.bucket, ownedBy: usage.owner)
+            guard await self.lead.propose([AnyCommand(set)]) != nil else { return }
+        }
+    }
+
+    /// Returns false if it couldn't finish.
+    private func countOldBuckets() async throws(StoreFault) -> Bool {
+        var last: BucketName?
+        repeat {
+            let list = ListBuckets(owner: nil, after: last, limit: Self.bucketsPerStep)
+            let page = try await self.lead.read { (view) throws(StoreFault) in
+                let buckets = try view.buckets(list)
+                var usages: [BucketUsage] = []
+                for bucket in buckets where !bucket.isDrive {
+                    usages.append(try view.usage(of: bucket.name, ownedBy: bucket.owner))
+                }
+                return (usages, buckets.last?.name)
+            }
+            guard let (usages, next) = page else { return false }
+            for usage in usages where !usage.isCounted {
+                guard try await self.count(usage) else { return false }
+            }
+            guard await self.lead.lasts(after: Self.stepPause) else { return false }
+            last = next
+        } while last != nil
+        return true
+    }
+
+    /// Returns false if the result couldn't be recorded.
+    private func count(_ usage: BucketUsage) async throws(StoreFault) -> Bool {
+        let begun = try await self.lead.read { (view) throws(StoreFault) in
+            try BucketCount(of: usage.bucket, ownedBy: usage.owner, in: view)
+        }
+        guard var count = begun else { return false }
+        while !count.isDone {
+            guard await self.lead.lasts(after: Self.stepPause) else { return false }
+            count = try await self.lead.blocking { [count] () throws(StoreFault) in
+                try count.advanced()
+            }
+        }
+        let set = SetBucketLimit(
+            usage.limitBytes, of: usage.bucket, ownedBy: usage.owner,
+            correctionBytes: count.correctionBytes)
+        return await self.lead.propose([AnyCommand(set)]) != nil
+    }
+}
