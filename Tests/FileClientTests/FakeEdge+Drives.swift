@@ -139,7 +139,7 @@ extension FakeEdge {
                 switch try reader.read(header: take(TarWriter.blockBytes)) {
                 case .next: continue
                 case .readDetails(let count): try reader.read(details: take(count))
-                case .skip(_, let size): _ = take(Int(size))
+                case .skip(_, let size, _): _ = take(Int(size))
                 case .end: break reading
                 case .entry(let entry):
                     let content = take(Int(entry.sizeBytes))
