@@ -20,8 +20,7 @@ package final class HTTPServer: Sendable {
         isPressed: @escaping @Sendable () -> Bool = { false }
     ) {
         self.environment = environment
-        let standing = ServerStanding(
-            connectionLimit: settings.connectionLimit, isPressed: isPressed)
+        let standing = ServerStanding(settings, isPressed: isPressed)
         self.standing = standing
         self.lanes = environment.loops.map { loop in
             ServerLane(
@@ -110,8 +109,7 @@ actor ServerLane {
     }
 
     private func admit(_ stream: any ByteStream) {
-        let open = self.server.connections.add(1, ordering: .relaxed).newValue
-        guard open <= self.settings.connectionLimit else {
+        guard self.server.opened(from: stream.remoteAddress) else {
             self.turnAway(stream)
             return
         }
@@ -225,8 +223,9 @@ actor ServerLane {
     }
 
     private func ended(_ number: UInt64) {
-        self.connections[number] = nil
-        self.server.connections.subtract(1, ordering: .relaxed)
+        if let standing = self.connections.removeValue(forKey: number) {
+            self.server.closed(from: standing.stream.remoteAddress)
+        }
         if self.connections.isEmpty { self.resumeWaiting() }
     }
 
@@ -234,7 +233,7 @@ actor ServerLane {
     private func turnAway(_ stream: any ByteStream) {
         defer {
             stream.close()
-            self.server.connections.subtract(1, ordering: .relaxed)
+            self.server.closed(from: stream.remoteAddress)
         }
         guard self.security == nil else { return }
         var response = OutgoingResponse(.unavailable)

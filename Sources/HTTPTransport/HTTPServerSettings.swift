@@ -24,6 +24,9 @@ package struct HTTPServerSettings: Equatable, Sendable {
 
     /// More connections than this, on all loops together, are answered with 503 and closed.
     package var connectionLimit = 10_000
+    /// The same for one `ClientNetwork`, or 0 for no limit. Loopback addresses have none, since a
+    /// proxy on this machine speaks for many clients.
+    package var maxConnectionsPerClient = 1_000
 
     /// What is read and dropped of a body that the responder did not want, to keep the connection.
     package var discardLimitBytes = 262_144

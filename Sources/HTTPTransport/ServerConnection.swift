@@ -19,11 +19,37 @@ final class ServerStanding: Sendable {
     let connections = Atomic<Int>(0)
     let isDraining = Atomic<Bool>(false)
     private let connectionLimit: Int
+    private let maxConnectionsPerClient: Int
+    private let connectionsByClient = Mutex<[ClientNetwork: Int]>([:])
     private let isPressed: @Sendable () -> Bool
 
-    init(connectionLimit: Int, isPressed: @escaping @Sendable () -> Bool) {
-        self.connectionLimit = connectionLimit
+    init(_ settings: HTTPServerSettings, isPressed: @escaping @Sendable () -> Bool) {
+        self.connectionLimit = settings.connectionLimit
+        self.maxConnectionsPerClient = settings.maxConnectionsPerClient
         self.isPressed = isPressed
+    }
+
+    /// Counts a connection until `closed` is called, and returns whether it is within the limits.
+    func opened(from address: SocketAddress) -> Bool {
+        let total = self.connections.add(1, ordering: .relaxed).newValue
+        let own = self.add(1, to: address)
+        return total <= self.connectionLimit && own <= self.maxConnectionsPerClient
+    }
+
+    func closed(from address: SocketAddress) {
+        self.connections.subtract(1, ordering: .relaxed)
+        _ = self.add(-1, to: address)
+    }
+
+    /// Returns the client's new number of connections, or 0 if it has no limit.
+    private func add(_ change: Int, to address: SocketAddress) -> Int {
+        guard self.maxConnectionsPerClient > 0, !address.isLoopback else { return 0 }
+        let client = ClientNetwork(address.host)
+        return self.connectionsByClient.withLock { counts in
+            let count = counts[client, default: 0] + change
+            counts[client] = count > 0 ? count : nil
+            return count
+        }
     }
 
     /// Whether the server has room for clients that stop reading for a while.

@@ -38,6 +38,7 @@ package struct NodeOptions: Sendable {
     /// See `EdgeSettings`.
     package var clientRequests = 5_000
     package var clientBytes = 0
+    package var clientConnections = HTTPServerSettings().maxConnectionsPerClient
 
     /// What the metadata keeps aside and gives back when its disk is nearly full; 0: nothing.
     package var ballastBytes: UInt64 {
@@ -403,6 +404,7 @@ private struct Roles {
         settings.domains = self.options.domains
         settings.clientRequests = self.options.clientRequests
         settings.clientBytes = self.options.clientBytes
+        settings.http.maxConnectionsPerClient = self.options.clientConnections
         let certificate = security.doorCertificate
         let edge = EdgeNode(
             settings, environment: self.environment, access: access, cluster: cluster,

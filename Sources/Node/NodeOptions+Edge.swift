@@ -7,6 +7,7 @@ extension NodeOptions {
     /// Their names, as options, variables and lines of a file.
     package static let edgeSettings = [
         "head-cache-mib", "link-staleness", "domains", "client-requests", "client-mib",
+        "client-connections",
     ]
 
     private static let mebibytes = 1...65_536
@@ -26,6 +27,9 @@ extension NodeOptions {
         }
         if let mebibytes = try sources.number("client-mib", in: 0...65_536) {
             self.clientBytes = mebibytes << 20
+        }
+        if let connections = try sources.number("client-connections", in: 0...1_000_000) {
+            self.clientConnections = connections
         }
         if let found = sources.find("domains") {
             self.domains = SettingSources.list(found.value).map { $0.lowercased() }

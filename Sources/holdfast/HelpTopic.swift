@@ -173,6 +173,8 @@ struct HelpTopic: Sendable {
                                        in the certificate of the HTTPS port
               --client-requests N      requests a second for each address and session (5000)
               --client-mib MIB         the same for what they send and receive (0: no limit)
+              --client-connections N   open connections for each address other than loopback
+                                       (1000). Use 0, no limit, behind a remote proxy
               --compression on|off     whether to compress new data when a sample shows that
                                        it pays (on). Existing data is readable either way
 

@@ -113,9 +113,14 @@ import Testing
         }
     }
 
-    @Test func `one connection too many is told so`() throws {
+    @Test(arguments: [false, true])
+    func `one connection too many is told so`(isOfOneAddress: Bool) throws {
         var settings = HTTPServerSettings()
-        settings.connectionLimit = 1
+        if isOfOneAddress {
+            settings.maxConnectionsPerClient = 1
+        } else {
+            settings.connectionLimit = 1
+        }
         try serve(settings: settings) { first, environment, server in
             try await first.send("GET /size/1 HTTP/1.1\r\nHost: a\r\n\r\n")
             _ = try await first.read(until: "x")
@@ -127,6 +132,9 @@ import Testing
             first.stream.close()
             try await environment.memoryLoop.sleep(for: .seconds(1))
             #expect(server.connectionCount == 0)
+            let third = ScriptedClient(stream: try environment.connectNow(to: address))
+            try await third.send("GET /size/1 HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
+            #expect(try await third.readToEnd().hasPrefix("HTTP/1.1 200 OK\r\n"))
         }
     }
 

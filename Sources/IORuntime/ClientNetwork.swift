@@ -1,0 +1,22 @@
+/// The addresses that limits count as one client: an IPv4 address, or an IPv6 /64 network, in which
+/// one machine can choose any address (RFC 8981).
+package struct ClientNetwork: Hashable, Sendable {
+    /// The same for all addresses of the network.
+    package let text: String
+
+    /// - Parameter host: An IP address as the system prints it. Any other text stands for itself.
+    package init(_ host: String) {
+        let colon = UInt8(ascii: ":")
+        // An address with dots is IPv4, or IPv4 mapped into IPv6.
+        guard !host.utf8.contains(UInt8(ascii: ".")), host.utf8.contains(colon) else {
+            self.text = host
+            return
+        }
+        let parts = host.utf8.split(separator: colon, omittingEmptySubsequences: false)
+        var groups = parts.filter { !$0.isEmpty }.map { String(decoding: $0, as: UTF8.self) }
+        if let gap = parts.firstIndex(where: \.isEmpty) {
+            groups.insert(contentsOf: repeatElement("0", count: max(8 - groups.count, 0)), at: gap)
+        }
+        self.text = groups.prefix(4).joined(separator: ":") + "::/64"
+    }
+}
