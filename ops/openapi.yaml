@@ -9,6 +9,10 @@ info:
     authentication, or in the cookie that signing in without a `scope` sets. Requests that change something
     with a cookie need the header `X-Requested-With`. A person who may not see a file gets 404, as for one that isn't there.
     Errors are problem documents (RFC 9457). Numbers above 2^53 are strings.
+
+    Sensitive operations answer 403 with the type `reauthentication-required` if the session's user gave the
+    password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, and repeat the request. Sessions with a
+    `scope`, such as app passwords and those of sync clients, can't manage the account or the cluster.
 servers:
   - url: http://127.0.0.1:9001
 security:
@@ -111,6 +115,22 @@ paths:
             application/json:
               schema: {$ref: "#/components/schemas/Person"}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/me/reauthenticate:
+    post:
+      summary: Confirm the password, so that this session may use sensitive operations for ten minutes
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [password]
+              properties:
+                password: {type: string, maxLength: 200}
+                code: {type: string, maxLength: 64, nullable: true, description: Needed with two-factor authentication}
+      responses:
+        "204": {description: The password is confirmed}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/me/password:
     put:
       summary: Choose another password. All sessions end, and a new one begins
@@ -148,7 +168,7 @@ paths:
                   enabled: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a secret for an app that shows codes (RFC 6238). It isn't in force yet
+      summary: Make a secret for an app that shows codes (RFC 6238). It isn't in force yet. Sensitive
       responses:
         "201":
           description: The secret. Nothing keeps it until PUT sends it back
@@ -162,18 +182,17 @@ paths:
                   url: {type: string, description: "What apps read from a QR code: otpauth://totp/…"}
         default: {$ref: "#/components/responses/Problem"}
     put:
-      summary: Ask for codes from now on
+      summary: Ask for codes from now on. Sensitive
       requestBody:
         required: true
         content:
           application/json:
             schema:
               type: object
-              required: [secret, code, current_password]
+              required: [secret, code]
               properties:
                 secret: {type: string, maxLength: 256, description: The one that POST has returned}
                 code: {type: string, maxLength: 64, description: What the app shows for it now}
-                current_password: {type: string, maxLength: 200}
       responses:
         "200":
           description: Codes for the day when the app is lost. Each works once, and nobody can see them again
@@ -186,17 +205,7 @@ paths:
                   recovery_codes: {type: array, items: {type: string}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Let the person sign in with the password alone
-      requestBody:
-        required: true
-        content:
-          application/json:
-            schema:
-              type: object
-              required: [current_password, code]
-              properties:
-                current_password: {type: string, maxLength: 200}
-                code: {type: string, maxLength: 64, description: From the app, or a recovery code}
+      summary: Let the person sign in with the password alone. Sensitive
       responses:
         "204": {description: No code is needed any more}
         default: {$ref: "#/components/responses/Problem"}
@@ -244,7 +253,7 @@ paths:
                         active: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a key for S3. It opens the person's drive and buckets
+      summary: Make a key for S3. It opens the person's drive and buckets. Sensitive
       responses:
         "201":
           description: The key. Nobody can see the secret again
@@ -267,7 +276,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/people:
     post:
-      summary: Create a person with a drive. Only for administrators
+      summary: Create a person with a drive. Only for administrators. Sensitive
       requestBody:
         required: true
         content:
@@ -314,7 +323,7 @@ paths:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
     patch:
-      summary: Change an account. Only for administrators
+      summary: Change an account. Only for administrators. Sensitive
       requestBody:
         required: true
         content:
@@ -332,7 +341,7 @@ paths:
         "204": {description: The account is changed}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Remove a person for good. Only for administrators
+      summary: Remove a person for good. Only for administrators. Sensitive
       parameters:
         - name: heir
           in: query
@@ -344,7 +353,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/people/{name}/invitation:
     post:
-      summary: End a person's password, and invite them to choose another. Only for administrators
+      summary: End a person's password, and invite them to choose another. Only for administrators. Sensitive
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
@@ -386,7 +395,7 @@ paths:
             application/json: {schema: {$ref: "#/components/schemas/Team"}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Remove a team for good. Only for administrators
+      summary: Remove a team for good. Only for administrators. Sensitive
       parameters:
         - name: heir
           in: query
@@ -1230,7 +1239,8 @@ paths:
                           enum:
                             [read, created, changed, moved, deleted, deletedForGood, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, signedIn, passwordChanged, personChanged, personRemoved,
-                             secondFactorChanged]
+                             secondFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
+                             memberRemoved, driveTransferred]
                         username: {type: string}
                         name: {type: string, description: Of the file or account, as it was then}
                         changes:

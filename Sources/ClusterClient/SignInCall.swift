@@ -20,6 +20,8 @@ package struct SignInRequest: WireMessage, Equatable {
     package var scope: AccessScope?
     /// Of the person's second factor.
     package var code: String?
+    /// See `SessionTerms.isReauthentication`.
+    package var isReauthentication = false
 
     package static let codeLimitBytes = 64
 
@@ -45,7 +47,7 @@ package struct SignInRequest: WireMessage, Equatable {
         writer.writeString(self.label)
         writer.write(self.lifetimeSeconds)
         writer.writeString(self.address)
-        guard self.scope != nil || self.code != nil else { return }
+        writer.write(self.isReauthentication)
         writer.writeOptional(self.scope) { $1.encode(into: &$0) }
         writer.writeOptional(self.code) { $0.writeString($1) }
     }
@@ -60,8 +62,7 @@ package struct SignInRequest: WireMessage, Equatable {
         self.lifetimeSeconds = try reader.read()
         self.address = try reader.readString(
             field: "address", limit: CatalogLimits.addressBytes)
-        // Requests with neither end here.
-        guard reader.remaining > 0 else { return }
+        self.isReauthentication = try reader.readBool()
         self.scope = try reader.readOptional { (reader) throws(FormatFault) in
             try AccessScope(from: &reader)
         }

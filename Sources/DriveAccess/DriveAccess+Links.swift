@@ -32,7 +32,7 @@ extension DriveAccess {
         let secret = PersonalSecret(
             .link, in: link.drive.slot,
             random: self.environment.randomBytes(PersonalSecret.randomBytes))
-        let record = try await self.record(of: link.password)
+        let record = try await self.record(of: link.password, for: link.subject)
         var create = CreateDriveLink(
             SessionToken(of: secret.text), to: link.path, in: link.drive, by: link.subject,
             label: link.label, lifetimeSeconds: link.lifetimeSeconds, password: record)
@@ -50,16 +50,19 @@ extension DriveAccess {
     ) async throws(DriveFault) {
         var changes = changes
         if let password {
-            changes.password = NewSetting(try await self.record(of: password.value))
+            changes.password = NewSetting(try await self.record(of: password.value, for: subject))
         }
         _ = try await self.change(
             ChangeDriveLink(link.token, in: link.item.drive, by: subject, changes),
             deadline: deadline)
     }
 
-    private func record(of password: String?) async throws(DriveFault) -> PasswordRecord? {
+    private func record(of password: String?, for subject: Subject) async throws(DriveFault)
+        -> PasswordRecord?
+    {
         guard let password else { return nil }
-        guard let record = await self.passwords.record(of: password) else {
+        guard let record = await self.passwords.record(of: password, from: subject.origin?.address)
+        else {
             throw .access(.unavailable("too many passwords are being hashed"))
         }
         return record

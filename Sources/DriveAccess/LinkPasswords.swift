@@ -52,7 +52,7 @@ package final class LinkPasswords: Sendable {
     package func check(
         _ password: String, _ record: PasswordRecord, of link: DriveLink, from address: String
     ) async -> Verdict {
-        let source = Source(link: link.token, address: address)
+        let source = Source(link: link.token, address: ClientNetwork(address).text)
         let now = self.environment.now
         // A guess counts as wrong until it has proven right: many may come at once.
         let wait = self.delays.withLock { delays -> Duration? in
@@ -62,7 +62,7 @@ package final class LinkPasswords: Sendable {
         }
         if let wait { return .mustWait(seconds: UInt64(clamping: wait.components.seconds + 1)) }
         let key = await self.hashing.key(
-            of: password, salt: record.salt, costBits: record.costBits)
+            of: password, salt: record.salt, costBits: record.costBits, from: address)
         guard let key else {
             self.delays.withLock { $0.forgive(source) }
             return .mustWait(seconds: Self.crowdSeconds)

@@ -38,18 +38,17 @@ final class ClientLimits: Sendable {
     }
 
     /// The client's address, unless it is this machine, and the session that it uses.
-    private func clients(of request: HTTPRequest) -> [UInt64] {
-        let address = request.remoteAddress.host
-        let isLocal = address == "::1" || address.hasPrefix("127.")
-        let session = PersonAuthenticator.token(of: request.head)
-        return (isLocal ? [] : [StableHash.of(address.utf8)])
+    private func clients(of visit: DoorExchange) -> [UInt64] {
+        let address = visit.request.remoteAddress
+        let session = PersonAuthenticator.token(of: visit)
+        return (address.isLoopback ? [] : [StableHash.of(ClientNetwork(address.host).text.utf8)])
             + (session.map { [StableHash.of($0.utf8)] } ?? [])
     }
 
     /// Counts a request. Returns how long its client must wait before the next one; nil: the request may be served.
     func admit(_ visit: DoorExchange) -> Duration? {
         guard self.state.withLock({ $0.requests != nil || $0.bytes != nil }) else { return nil }
-        let clients = self.clients(of: visit.request)
+        let clients = self.clients(of: visit)
         guard !clients.isEmpty else { return nil }
         let now = self.environment.now
         let (wait, mustTell, limitsBytes) = self.state.withLock { state in

@@ -19,6 +19,9 @@ package struct FileClientOptions: Sendable {
     package var attempts = EdgeAttempts.Limits()
     /// Called after each round in which every edge failed.
     package var waits: @Sendable (EdgeTrouble) -> Void = { _ in }
+    /// Asks the user for their password or two-factor code, which sensitive actions need. Returns
+    /// `nil` if there is nobody to ask.
+    package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }
 
     package static let jobsRange = 1...64
     package static let mostEdges = 64

@@ -46,7 +46,7 @@ package struct FilesDoor: Sendable {
         do throws(Problem) {
             let document = try await Self.takeTokenFromBody(of: exchange)
             let signedIn = try await solving { () throws(Refusal) in
-                try await self.people.person(asking: exchange.head, deadline: exchange.deadline)
+                try await self.people.person(asking: exchange, deadline: exchange.deadline)
             }
             let signer = signedIn == nil ? try await self.signer(of: exchange) : nil
             let (route, captures) = try Self.route(
@@ -56,16 +56,10 @@ package struct FilesDoor: Sendable {
             {
                 try self.checkPage(exchange)
             }
-            // A signed URL has the scope of the session that asked for it.
-            let scope = signedIn?.session.scope ?? signer?.scope
-            if route.audience == .people, scope != nil {
-                throw Problem(
-                    .forbidden, "forbidden",
-                    "A session with a scope can't do this. Sign in without a scope")
-            }
             var request = try FilesRequest(
                 exchange, self.drives, self.accounts, self.people, signedIn, signer, captures)
             request.receivedDocument = document
+            try await Self.check(request, isFrom: route.audience)
             try await route.operation(request)
         } catch {
             await self.refuse(error, exchange)
@@ -83,6 +77,34 @@ package struct FilesDoor: Sendable {
         guard let token = try document.text("auth_token") else { throw .notSignedIn }
         exchange.addBearerToken(token)
         return document
+    }
+
+    private static func check(
+        _ request: FilesRequest, isFrom audience: FilesRoute.Audience
+    ) async throws(Problem) {
+        let outOfScope = Problem(
+            .forbidden, "forbidden",
+            "An app password or a session with a scope can't do this. Sign in with your password")
+        switch audience {
+        case .everybody, .sessions: return
+        case .allFiles:
+            // A signed URL has the scope of the session that asked for it.
+            guard try request.subject.scope == nil else { throw outOfScope }
+        case .people, .recentSignIn:
+            guard let session = request.signedIn?.session, session.mayManageAccount else {
+                throw outOfScope
+            }
+            guard audience == .recentSignIn else { return }
+            let isRecent = try await solving { () throws(Refusal) in
+                try await request.people.isRecentlyAuthenticated(
+                    session, of: request.exchange, deadline: request.exchange.deadline)
+            }
+            guard isRecent else {
+                throw Problem(
+                    .forbidden, "reauthentication-required",
+                    "Confirm your password to do this, or sign in again")
+            }
+        }
     }
 
     private static let uploadsPrefix = Array("/v1/uploads/".utf8)

@@ -33,6 +33,10 @@ struct FilesRequest {
     ) throws(Problem) {
         self.exchange = exchange
         self.drives = drives
+        var accounts = accounts
+        accounts.user = signedIn?.person.name
+        accounts.origin = RequestOrigin(
+            address: exchange.request.remoteAddress.host, label: signedIn?.session.label ?? "")
         self.accounts = accounts
         self.people = people
         self.signedIn = signedIn
@@ -47,7 +51,7 @@ struct FilesRequest {
         guard self.signer == nil else { return self }
         request.signedIn = try await solving { () throws(Refusal) in
             try await self.people.person(
-                asking: self.exchange.head,
+                asking: self.exchange,
                 deadline: self.exchange.loop.now + .seconds(10))
         }
         guard request.signedIn != nil else { throw .notSignedIn }
@@ -108,7 +112,7 @@ struct FilesRequest {
 
     /// The right by which the request changes accounts.
     var right: Accounts.Right {
-        .ofPerson(secret: PersonAuthenticator.token(of: self.exchange.head) ?? "")
+        .ofPerson(secret: PersonAuthenticator.token(of: self.exchange) ?? "")
     }
 
     func parameter(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
@@ -164,14 +168,16 @@ struct FilesRequest {
         _ action: AuditAction, _ account: PersonName, _ changes: [AccountChange] = [],
         in drive: BucketName? = nil
     ) {
-        guard let signedIn else { return }
-        let origin = RequestOrigin(address: self.address, label: signedIn.session.label)
-        self.drives.reads.note(
-            AuditEntry(
-                action, by: signedIn.person.name, from: origin,
-                at: self.drives.environment.wallClock,
-                name: AccountChange.text(changes, of: account.text)),
-            in: drive ?? account.drive, on: self.exchange.loop)
+        self.audit(
+            action, name: AccountChange.text(changes, of: account.text), in: drive ?? account.drive)
+    }
+
+    /// Adds an entry to a drive's audit log. Nobody waits for this.
+    func audit(_ action: AuditAction, name: String, in drive: BucketName) {
+        guard let user = self.accounts.user, let origin = self.accounts.origin else { return }
+        let entry = AuditEntry(
+            action, by: user, from: origin, at: self.drives.environment.wallClock, name: name)
+        self.drives.reads.note(entry, in: drive, on: self.exchange.loop)
     }
 
     // MARK: The body

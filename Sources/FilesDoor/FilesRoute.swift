@@ -11,12 +11,17 @@ package struct FilesRoute: Sendable {
     let audience: Audience
     let operation: Operation
 
+    /// Who may call a route. `FilesDoor` checks it before the operation runs.
     enum Audience {
         case everybody
-        /// People, and sessions that open only some of their files.
+        /// Any session, and signed URLs. Drives enforce the scope.
         case sessions
-        /// People with a session that may do everything.
+        /// Sessions that may use all of their user's files, as those of sync clients may.
+        case allFiles
+        /// Sessions that may manage the account: not those of sync clients, nor app passwords.
         case people
+        /// Like `people`, if the user gave the password in the last ten minutes. For sensitive actions.
+        case recentSignIn
     }
 
     init(

@@ -257,6 +257,8 @@ package struct SimulatedClusterSettings: Sendable {
     /// The buckets that clients will make. Groups begin with the slots of these names alone: 65,536
     /// rows on every replica would be most of a short run's work.
     package var buckets = ["photos", "simulated"].compactMap { BucketName($0) }
+    /// Gives the groups all slots anyway, for names that aren't known in advance.
+    package var hasAllSlots = false
     /// Small chunks and a small cache, so that a run of moderate size cuts, evicts and fetches.
     package var access: ObjectAccessSettings
     /// Short logs and segments, so that followers fall behind what is kept in memory, logs are cut,

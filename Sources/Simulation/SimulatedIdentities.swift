@@ -27,10 +27,12 @@ struct SimulatedIdentities {
     private let plans: [NewCluster.NodePlan]
     private let buckets: [BucketName]
     private let hasSpareVoters: Bool
+    private let hasAllSlots: Bool
 
     init(_ settings: SimulatedClusterSettings) {
         self.buckets = settings.buckets
         self.hasSpareVoters = settings.hasSpareVoters
+        self.hasAllSlots = settings.hasAllSlots
         self.plans = (1...settings.nodeCount).map { number in
             Self.plan(
                 NodeID(UInt32(number)),
@@ -120,6 +122,6 @@ struct SimulatedIdentities {
             layout: whole.layout,
             groupTable: GroupTable(
                 version: whole.groupTable.version, groups: whole.groupTable.groups,
-                slots: slots))
+                slots: self.hasAllSlots ? whole.groupTable.slots : slots))
     }
 }

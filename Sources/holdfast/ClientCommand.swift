@@ -65,6 +65,7 @@ enum ClientCommand {
         var wanted = settings.options
         if let edge { wanted.edges = [edge] }
         if !options.isGiven("quiet") { wanted.waits = WaitingNotice(environment).tell }
+        wanted.askForSecret = { await LoginCommand.secret($0, environment) }
         return FileClient(
             environment, loop: environment.loops[0], options: wanted,
             security: try Self.security(wanted, settings))

@@ -112,7 +112,7 @@ struct InitCommand {
         }
         let passwords = PasswordHashing(environment)
         let password = passwords.makePassword()
-        guard let record = await passwords.record(of: password) else {
+        guard let record = await passwords.record(of: password, from: nil) else {
             throw .failed("there is no memory to hash a password")
         }
         let cluster: NewCluster

@@ -19,6 +19,9 @@ enum LoginCommand {
             If you name several edges, all commands use the next one when one fails. Without
             URL, the command takes those in HOLDFAST_EDGES.
 
+            Ten minutes after you sign in, sensitive commands such as team delete ask for the
+            password again. Scripts can pass it on standard input.
+
               --username NAME       who signs in
               --password-file FILE  the first line of FILE is the password. Without it the
                                     command asks for the password
@@ -115,7 +118,7 @@ enum LoginCommand {
     }
 
     /// What a person types at the terminal; nil without one.
-    private static func secret(_ prompt: String, _ environment: RealEnvironment) async -> String? {
+    static func secret(_ prompt: String, _ environment: RealEnvironment) async -> String? {
         let typed = await environment.blocking(.disk) { Terminal.readSecret(prompt: prompt) }
         return typed?.split(whereSeparator: \.isNewline).first.map(String.init)
     }

@@ -75,6 +75,22 @@ import Testing
         #expect(try world.ask(PersonSessionsQuery(of: ada)).found == [])
     }
 
+    @Test func `reauthentication renews a session's sign-in, and revives no revoked one`() throws {
+        let world = try DriveWorld()
+        try world.group.apply(operation: Self.signIn(1))
+        var again = CreatePersonSession(
+            person: ada, token: Self.token(1), label: "other", lifetimeSeconds: 9,
+            password: Self.password.sha256)
+        again.terms.isReauthentication = true
+        world.group.pass(.seconds(900))
+        #expect(try world.send(again) == .signedIn)
+        let session = try #require(try world.ask(PersonSessionsQuery(of: ada)).found?.first)
+        #expect(session.label == "laptop" && session.ends == session.created + .seconds(3_600))
+        #expect(session.isRecentlyAuthenticated(at: session.created + .seconds(1_400)))
+        #expect(try world.send(EndPersonSession(Self.token(1), of: ada)) == .sessionEnded)
+        #expect(try world.send(again) == .signInRefused)
+    }
+
     @Test func `a new password ends all sessions, and the old one signs nobody in`() throws {
         let world = try DriveWorld()
         try world.group.apply(operation: Self.signIn(1))

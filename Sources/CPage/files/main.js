@@ -1,6 +1,6 @@
 // Starts the page: signs somebody in, and then shows the place that the URL names.
 
-import {sessionEvents} from "./core/api.js";
+import {onReauthenticationRequired, sessionEvents} from "./core/api.js";
 import {button, element} from "./core/dom.js";
 import {forgetEarlyAnswers} from "./core/early-answers.js";
 import {reloadPage} from "./core/edges.js";
@@ -92,6 +92,7 @@ function showFailure(error) {
 }
 
 sessionEvents.addEventListener("signed-out", () => { if (shell) askToSignIn().catch(showFailure); });
+onReauthenticationRequired(async () => (await import("./accounts/password.js")).confirmPassword());
 onPersonChanged(username => follow(username).catch(showFailure));
 // Invitations are not a part of what surrounds the other views.
 const startedWithInvitation = isInvitation();

@@ -49,6 +49,15 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case personChanged = 34
     case personRemoved = 35
     case secondFactorChanged = 36
+    /// An administrator reset the password of the drive's owner.
+    case passwordReset = 37
+    case accessKeyCreated = 38
+    case accessKeyDeleted = 39
+    /// A user got a role in the team that owns the drive.
+    case memberAdded = 40
+    case memberRemoved = 41
+    /// An administrator deleted the drive's owner, and gave the drive to the named user or team.
+    case driveTransferred = 42
 }
 
 /// What happened in a drive, in the order of time.

@@ -39,12 +39,15 @@ package struct CreatePersonSession: Command {
             person.password?.sha256 == self.password
         else { return .signInRefused }
         let sessions = try entry.view.people.sessions(of: self.person)
-        if sessions.contains(where: { $0.token == self.token }) { return .signedIn }
+        let existing = sessions.first { $0.token == self.token }
+        if existing != nil, !self.terms.isReauthentication { return .signedIn }
+        // A session that was revoked meanwhile must not come back.
+        if existing == nil, self.terms.isReauthentication { return .signInRefused }
         if let factor = try entry.view.people.secondFactor(of: self.person) {
             guard let used = factor.after(self.terms.proof) else { return .signInRefused }
             try entry.set(used, of: self.person)
         }
-        if sessions.count >= CatalogLimits.sessionsPerPerson,
+        if existing == nil, sessions.count >= CatalogLimits.sessionsPerPerson,
             let first = sessions.min(by: { $0.ends < $1.ends })
         {
             try Self.end(first, in: entry)
@@ -53,6 +56,8 @@ package struct CreatePersonSession: Command {
             token: self.token, person: self.person, epoch: person.sessionEpoch, label: self.label,
             created: entry.now, ends: entry.now + .seconds(Int64(self.lifetimeSeconds)))
         session.scope = self.terms.scope
+        if let existing { session = existing }
+        session.authenticated = entry.now
         try entry.slotRows.set(
             PersonSessionRows.self, CatalogKeys.personSession(self.token, of: self.person.slot),
             to: session.encoded)
@@ -74,6 +79,8 @@ package struct SessionTerms: Equatable, Sendable {
     /// Needed from people who have a second factor.
     package var proof: SecondFactorProof?
     package var origin: RequestOrigin?
+    /// Whether the session exists already, and only its time of authentication changes.
+    package var isReauthentication = false
 
     package init() {}
 }
@@ -83,16 +90,17 @@ extension SessionTerms: WireMessage {
         writer.writeOptionalMessage(self.scope)
         writer.writeOptionalMessage(self.proof)
         writer.writeOptionalMessage(self.origin)
+        writer.write(self.isReauthentication)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         self.scope = try reader.readOptionalMessage()
         self.proof = try reader.readOptionalMessage()
         self.origin = try reader.readOptionalMessage()
+        self.isReauthentication = try reader.readBool()
     }
 }
 
-/// The terms come at the end, and only if there are any: older releases wrote none.
 extension CreatePersonSession: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.person)
@@ -100,7 +108,7 @@ extension CreatePersonSession: WireMessage {
         writer.writeString(self.label)
         writer.write(self.lifetimeSeconds)
         writer.writeBytes(self.password)
-        if self.terms != SessionTerms() { writer.write(self.terms) }
+        writer.write(self.terms)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -109,6 +117,6 @@ extension CreatePersonSession: WireMessage {
             label: try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes),
             lifetimeSeconds: try reader.read(),
             password: Array(try reader.readBytes(field: "password", limit: 32)))
-        if reader.remaining > 0 { self.terms = try SessionTerms(from: &reader) }
+        self.terms = try SessionTerms(from: &reader)
     }
 }

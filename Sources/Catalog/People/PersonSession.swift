@@ -11,8 +11,11 @@ package struct PersonSession: Equatable, Sendable {
     package let label: String
     package let created: Timestamp
     package let ends: Timestamp
-    /// Nil: everything that the person may do.
+    /// `nil` if the session may do everything that its user may do. A session with a scope, even
+    /// `AccessScope.allFiles`, can't manage the account or the cluster.
     package var scope: AccessScope?
+    /// When the user last gave their password, and their two-factor code, for this session.
+    package internal(set) var authenticated: Timestamp
     /// Accurate to `CatalogLimits.sessionUseInterval`; nil: not since the session was made.
     package internal(set) var lastUsed: Timestamp?
 
@@ -26,7 +29,26 @@ package struct PersonSession: Equatable, Sendable {
         self.label = label
         self.created = created
         self.ends = ends
+        self.authenticated = created
     }
+
+    /// How long after giving the password a user may take sensitive actions.
+    package static let maxAuthenticationAge: Duration = .seconds(600)
+
+    package var mayManageAccount: Bool { self.scope == nil }
+
+    /// The scope that drives enforce, or `nil` if the session may use all of its user's files.
+    package var fileScope: AccessScope? { self.scope == .allFiles ? nil : self.scope }
+
+    /// Returns whether the session may take sensitive actions without the password.
+    package func isRecentlyAuthenticated(at now: Timestamp) -> Bool {
+        self.mayManageAccount && now - self.authenticated < Self.maxAuthenticationAge
+    }
+}
+
+extension AccessScope {
+    /// The scope of sync clients and app passwords: they use and share files, and nothing else.
+    package static let allFiles = AccessScope(.manager)
 }
 
 /// The SHA-256 of a session's token. It names the session within the slot of its person.
@@ -45,35 +67,35 @@ package struct SessionToken: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension PersonSession: WireMessage {
-    /// Version 2 adds the scope and the last use at the end. A session without both is written in version 1.
-    private static let versionWithUse: UInt8 = 2
+    /// Version 2 adds the scope and the last use, and version 3 the time of authentication.
+    private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        let hasUse = self.scope != nil || self.lastUsed != nil
-        writer.write(hasUse ? Self.versionWithUse : 1)
+        writer.write(Self.formatVersion)
         writer.write(self.token)
         writer.write(self.person)
         writer.write(self.epoch)
         writer.writeString(self.label)
         writer.write(self.created)
         writer.write(self.ends)
-        guard hasUse else { return }
         writer.writeOptionalMessage(self.scope)
         writer.writeOptional(self.lastUsed) { $0.write($1) }
+        writer.write(self.authenticated)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: Self.versionWithUse)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.init(
             token: try SessionToken(from: &reader), person: try PersonName(from: &reader),
             epoch: try reader.read(),
             label: try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes),
             created: try reader.readTimestamp(), ends: try reader.readTimestamp())
-        guard version >= Self.versionWithUse else { return }
+        guard version >= 2 else { return }
         self.scope = try reader.readOptionalMessage()
         self.lastUsed = try reader.readOptional { (reader) throws(FormatFault) in
             try reader.readTimestamp()
         }
+        if version >= 3 { self.authenticated = try reader.readTimestamp() }
     }
 }
 

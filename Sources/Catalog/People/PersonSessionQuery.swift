@@ -38,6 +38,11 @@ package struct SignedInPerson: Equatable, Sendable {
         self.session = session
         self.person = person
     }
+
+    /// Whether the user is an administrator, and this session may act as one.
+    package var actsAsAdministrator: Bool {
+        self.person.isAdministrator && self.session.mayManageAccount
+    }
 }
 
 extension PersonSessionQuery: WireMessage {

@@ -6,13 +6,10 @@ internal import Primitives
 /// passes on the secret that it received, and the leader checks it itself, so a stolen edge can do nothing in the
 /// name of people who don't use it.
 package enum PersonalProof: Equatable, Sendable {
-    /// The secret of a session.
+    /// The secret of a session, and how long ago its user gave the password.
     case session(SignedInPerson, age: Duration)
     /// A secret with this hash. What it is good for stands in the state.
     case secret(SessionToken)
-
-    /// A person can only do some things right after they have given their password.
-    private static let freshAge: Duration = .seconds(300)
 
     var isOfAdministrator: Bool {
         if case .session(let signedIn, _) = self { signedIn.person.isAdministrator } else { false }
@@ -25,7 +22,7 @@ package enum PersonalProof: Equatable, Sendable {
 
     func isFresh(of name: PersonName) -> Bool {
         if case .session(let signedIn, let age) = self {
-            signedIn.person.name == name && age < Self.freshAge
+            signedIn.person.name == name && age < PersonSession.maxAuthenticationAge
         } else {
             false
         }

@@ -8,7 +8,7 @@ import ObjectAccess
 import Primitives
 
 /// Signs sync clients in by a page in a browser, so that they never see a password. Each gets a session of its own, which
-/// the person can end.
+/// can use and share files but not manage the account, and which the user can revoke.
 struct LoginOperations {
     private static let path = "/index.php/login/"
     /// How phones get the result of their own page.
@@ -48,9 +48,23 @@ struct LoginOperations {
         return true
     }
 
+    /// Parts of `User-Agent` headers in lower case, and what the page calls them. The first match wins.
+    private static let products = [
+        ("owncloud", "ownCloud app"), ("nextcloud", "Nextcloud app"),
+        ("desktop client", "Desktop sync app"), ("mirall", "Desktop sync app"),
+    ]
+    private static let systems = [
+        ("android", "Android"), ("(ios", "iOS"), ("iphone", "iOS"), ("ipad", "iOS"),
+        ("windows", "Windows"), ("macos", "macOS"), ("macintosh", "macOS"), ("linux", "Linux"),
+    ]
+
+    /// Returns a name such as "Nextcloud app on Linux". Anybody can start a sign-in and send its link
+    /// to a user, so the name has only words of ours.
     private static func program(_ exchange: DoorExchange) -> String {
-        (exchange.head.fields.text("user-agent") ?? "A program without a name")
-            .prefix(bytes: LoginNews.textBytes)
+        let agent = exchange.head.fields.text("user-agent")?.lowercased() ?? ""
+        let product = Self.products.first { agent.contains($0.0) }?.1 ?? "Unknown app"
+        return Self.systems.first { agent.contains($0.0) }.map { "\(product) on \($0.1)" }
+            ?? product
     }
 
     private func begin(_ exchange: DoorExchange) async {
@@ -89,9 +103,10 @@ struct LoginOperations {
         let name = form["username"] ?? ""
         var signIn = PersonAuthenticator.SignIn(
             name: name, password: form["password"] ?? "",
-            label: program.prefix(bytes: CatalogLimits.personLabelBytes),
+            label: program,
             address: exchange.request.remoteAddress.host)
         signIn.code = form["code"]
+        signIn.scope = .allFiles
         do throws(Refusal) {
             let session = try await self.people.signIn(signIn, deadline: exchange.deadline)
             await done(LoginFlows.Result(name: name, token: session.token))
@@ -127,14 +142,16 @@ private enum LoginPage {
         return self.page(
             """
             <form method="post">
-            <p>This program will be able to read and change all your files:</p>
-            <p><strong>\(program.escapedForXML)</strong></p>
-            <p>Go on only if you have just started it yourself.</p>
+            <p><strong>\(program.escapedForXML)</strong> asks to read, change and share all your
+             files. It won't be able to manage your account.</p>
+            <p class="problem"><strong>Did someone send you this link? Then close this page.</strong>
+             Signing in would give them your files. Continue only if you just started to sign in
+             from the app yourself.</p>
             <label>Username <input name="username" type="text" autocomplete="username" required
              autofocus></label>
             <label>Password <input name="password" type="password"
              autocomplete="current-password" required></label>
-            <label>Code, if you have a second factor <input name="code" type="text"
+            <label>Two-factor code, if you use one <input name="code" type="text"
              inputmode="numeric" autocomplete="one-time-code"></label>
             \(alert ?? "")
             <button class="button primary">Sign in</button>

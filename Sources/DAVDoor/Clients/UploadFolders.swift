@@ -33,7 +33,7 @@ struct UploadFolders {
 
     func respond(_ folder: String?, _ chunk: String?) async throws(DAVProblem) {
         guard let folder, !folder.utf8.contains(UInt8(ascii: "/")) else { throw .notFound }
-        guard self.request.signedIn.session.scope == nil else {
+        guard self.request.subject.scope == nil else {
             throw DAVProblem(.forbidden, "A session with a scope can't send files in chunks")
         }
         switch (self.request.head.method.description, chunk) {

@@ -35,7 +35,7 @@ struct TreeSearch {
 
     init(_ request: DAVRequest) async throws(DAVProblem) {
         // It doesn't see the top folder, from which the paths of the answer begin.
-        guard request.signedIn.session.scope == nil else {
+        guard request.subject.scope == nil else {
             throw DAVProblem(.forbidden, "A session with a scope can't search")
         }
         self.request = request

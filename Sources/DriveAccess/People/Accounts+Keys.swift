@@ -30,7 +30,10 @@ extension Accounts {
             }
             let key = AccessKey(id: id, owner: owner, state: .active, wrappedSecret: made.wrapped)
             switch try await self.decide(CreateAccessKey(key), by: right, deadline: deadline) {
-            case .accessKeyCreated: return (id, String(decoding: made.told, as: UTF8.self))
+            case .accessKeyCreated:
+                let drives = self.user.map { [$0.drive] } ?? []
+                try await self.audit(.accessKeyCreated, name: name, in: drives, deadline: deadline)
+                return (id, String(decoding: made.told, as: UTF8.self))
             case .wrongMasterKey: continue
             case .accessKeyTaken, .limitReached: throw .masterKeyChanges
             }

@@ -99,6 +99,8 @@ extension Accounts {
                 throw .noSuchPerson(person)
             }
             try await self.list(person, as: role, in: team, by: right, deadline: deadline)
+            let drives = try await self.drives(of: team, deadline: deadline)
+            try await self.audit(.memberAdded, name: person.text, in: drives, deadline: deadline)
         }
         let set = SetMembership(of: person, in: team, as: role)
         switch try await self.decide(set, by: right, deadline: deadline) {
@@ -141,11 +143,12 @@ extension Accounts {
             try await self.setRole(
                 nil, of: member.person, in: name, by: right, deadline: deadline)
         }
-        let drives = try await self.ask { () async throws(ClusterFault) in
-            try await self.cluster.buckets(of: name.owner, deadline: deadline)
+        let drives = try await self.drives(of: name, deadline: deadline)
+        if let heir {
+            try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
         }
-        for drive in drives where drive.isDrive {
-            let handOver = HandOverDrive(drive.name, from: name, to: heir)
+        for drive in drives {
+            let handOver = HandOverDrive(drive, from: name, to: heir)
             _ = try await self.decide(handOver, by: right, deadline: deadline)
         }
         guard try await self.decide(RemoveTeam(name), by: right, deadline: deadline) == .teamRemoved

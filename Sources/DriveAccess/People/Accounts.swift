@@ -17,6 +17,10 @@ package struct Accounts: Sendable {
     let environment: any Environment
     let cluster: ClusterClient
     private let passwords: PasswordHashing
+    /// The client that asks, or `nil` for the operator.
+    package var origin: RequestOrigin?
+    /// The signed-in user who asks, for the audit log.
+    package var user: PersonName?
 
     package static let passwordBytes = 8...1_024
     /// How long a person may take to accept an invitation.
@@ -52,6 +56,32 @@ package struct Accounts: Sendable {
         _ work: () async throws(ClusterFault) -> Value
     ) async throws(AccountFault) -> Value {
         do throws(ClusterFault) { return try await work() } catch { throw .cluster(error) }
+    }
+
+    /// Writes an entry to the audit log of each drive, and waits until all are committed.
+    ///
+    /// Whatever opens a drive to somebody calls this before they get the role or the secret, so
+    /// there is no such access without an entry. The operator's actions are not logged.
+    func audit(
+        _ action: AuditAction, name: String, in drives: [BucketName], deadline: Instant
+    ) async throws(AccountFault) {
+        guard let user, let origin else { return }
+        let entry = AuditEntry(
+            action, by: user, from: origin, at: self.environment.wallClock, name: name)
+        for drive in drives {
+            _ = try await self.ask { () async throws(ClusterFault) in
+                try await self.cluster.submit(RecordAudit([entry], in: drive), deadline: deadline)
+            }
+        }
+    }
+
+    /// Returns the drives that a user or team owns, including transferred ones.
+    func drives(
+        of owner: PersonName, deadline: Instant
+    ) async throws(AccountFault) -> [BucketName] {
+        try await self.ask { () async throws(ClusterFault) in
+            try await self.cluster.buckets(of: owner.owner, deadline: deadline)
+        }.filter(\.isDrive).map(\.name)
     }
 
     // MARK: People
@@ -170,11 +200,12 @@ package struct Accounts: Sendable {
                 nil, of: name, in: membership.team, by: right, deadline: deadline)
         }
         // Also the drives that the person got from others. Their names were those of people.
-        let drives = try await self.ask { () async throws(ClusterFault) in
-            try await self.cluster.buckets(of: name.owner, deadline: deadline)
+        let drives = try await self.drives(of: name, deadline: deadline)
+        if let heir {
+            try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
         }
-        for drive in drives where drive.isDrive && drive.name != name.drive {
-            guard let former = PersonName(drive.name.text) else { continue }
+        for drive in drives where drive != name.drive {
+            guard let former = PersonName(drive.text) else { continue }
             let handOver = RemovePerson(former, heir: heir)
             _ = try await self.decide(handOver, by: right, deadline: deadline)
         }
@@ -248,7 +279,7 @@ package struct Accounts: Sendable {
 
     /// Ends the password and the sessions of a person. Returns the secret by which they choose a new password.
     package func invite(
-        _ name: PersonName, by right: Right, deadline: Instant
+        _ name: PersonName, isReset: Bool = true, by right: Right, deadline: Instant
     ) async throws(AccountFault) -> PersonalSecret {
         guard try await self.exists(name, deadline: deadline) else { throw .noSuchPerson(name) }
         let secret = PersonalSecret(
@@ -258,6 +289,11 @@ package struct Accounts: Sendable {
             name, token: SessionToken(of: secret.text), lifetimeSeconds: Self.invitationSeconds)
         guard try await self.decide(invite, by: right, deadline: deadline) == .personInvited else {
             throw .noSuchPerson(name)
+        }
+        // A new user has no password to reset.
+        if isReset {
+            let drives = try await self.drives(of: name, deadline: deadline)
+            try await self.audit(.passwordReset, name: name.text, in: drives, deadline: deadline)
         }
         return secret
     }
@@ -278,7 +314,8 @@ package struct Accounts: Sendable {
 
     private func record(of password: String) async throws(AccountFault) -> PasswordRecord {
         guard Self.passwordBytes.contains(password.utf8.count) else { throw .badPassword }
-        guard let record = await self.passwords.record(of: password) else {
+        guard let record = await self.passwords.record(of: password, from: self.origin?.address)
+        else {
             throw .cluster(.unavailable("too many passwords are being hashed"))
         }
         return record

@@ -5,11 +5,14 @@ import Primitives
 import Synchronization
 
 /// Hashes passwords, one at a time. Strangers can ask for it, and each hash takes 32 MiB and a tenth of a second. So a
-/// flood of wrong passwords doesn't hold up other work.
+/// flood of wrong passwords doesn't hold up other work. Clients take turns, so it doesn't hold up their sign-ins
+/// either.
 package final class PasswordHashing: Sendable {
     private struct State {
         var isBusy = false
-        var waiting = Fifo<UnsafeContinuation<Void, Never>>()
+        /// Each is told whether it may hash.
+        var waiting = FairQueue<ClientNetwork, UnsafeContinuation<Bool, Never>>(
+            maxCount: PasswordHashing.mostWaiting)
     }
 
     /// The last one waits about three seconds.
@@ -34,17 +37,21 @@ package final class PasswordHashing: Sendable {
     }
 
     /// The record of a new password. Nil if too many others are waiting.
-    package func record(of password: String) async -> PasswordRecord? {
+    ///
+    /// - Parameter address: The client's, or `nil` for the operator.
+    package func record(of password: String, from address: String?) async -> PasswordRecord? {
         let salt = self.environment.randomBytes(Self.saltBytes)
         let cost = PasswordRecord.newCostBits
-        return await self.key(of: password, salt: salt, costBits: cost).map {
+        return await self.key(of: password, salt: salt, costBits: cost, from: address).map {
             PasswordRecord(salt: salt, costBits: cost, sha256: SHA256.hash($0))
         }
     }
 
     /// What scrypt makes of a password. Nil if too many others are waiting.
-    package func key(of password: String, salt: [UInt8], costBits: UInt8) async -> [UInt8]? {
-        guard await self.begin() else { return nil }
+    package func key(of password: String, salt: [UInt8], costBits: UInt8, from address: String?)
+        async -> [UInt8]?
+    {
+        guard await self.begin(ClientNetwork(address ?? "")) else { return nil }
         defer { self.end() }
         let cost = Scrypt.Cost(costBits: costBits, blockSize: 8, parallelism: 1)
         return await self.environment.blocking(.compute) {
@@ -52,30 +59,25 @@ package final class PasswordHashing: Sendable {
         }
     }
 
-    private func begin() async -> Bool {
-        enum Place { case first, waiting, none }
-        var place = Place.first
-        await withUnsafeContinuation { continuation in
-            place = self.state.withLock { state in
-                guard state.isBusy else {
-                    state.isBusy = true
-                    return .first
-                }
-                guard state.waiting.count < Self.mostWaiting else { return .none }
-                state.waiting.append(continuation)
-                return .waiting
+    private func begin(_ client: ClientNetwork) async -> Bool {
+        await withUnsafeContinuation { (continuation: UnsafeContinuation<Bool, Never>) in
+            let (isFirst, dropped) = self.state.withLock {
+                state -> (Bool, UnsafeContinuation<Bool, Never>?) in
+                defer { state.isBusy = true }
+                guard state.isBusy else { return (true, nil) }
+                return (false, state.waiting.append(continuation, of: client))
             }
-            if place != .waiting { continuation.resume() }
+            if isFirst { continuation.resume(returning: true) }
+            dropped?.resume(returning: false)
         }
-        return place != .none
     }
 
     private func end() {
-        let next = self.state.withLock { state -> UnsafeContinuation<Void, Never>? in
+        let next = self.state.withLock { state -> UnsafeContinuation<Bool, Never>? in
             if let next = state.waiting.popFirst() { return next }
             state.isBusy = false
             return nil
         }
-        next?.resume()
+        next?.resume(returning: true)
     }
 }

@@ -26,6 +26,31 @@ package struct DriveClient: Sendable {
             return try await self.edges.fetch(request, body: document?.bytes ?? [])
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionEnded
+        } catch {
+            guard case .refused(let refusal, _) = error,
+                refusal.code == "reauthentication-required",
+                let password = await self.edges.askForSecret("confirm your password: ")
+            else { throw error }
+            try await self.reauthenticate(password: password, code: nil)
+            return try await self.edges.fetch(request, body: document?.bytes ?? [])
+        }
+    }
+
+    /// Confirms the password for the session, and asks for a two-factor code if the user has one.
+    private func reauthenticate(password: String, code: String?) async throws(FileClientFault) {
+        var request = EdgeRequest(
+            .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
+        request.fields = [("content-type", "application/json")]
+        let document: JSONValue = [
+            "password": .text(password), "code": code.map { .text($0) } ?? .null,
+        ]
+        do throws(FileClientFault) {
+            _ = try await self.edges.fetch(request, body: document.bytes)
+        } catch {
+            guard code == nil, SignIn.asksForCode(error),
+                let typed = await self.edges.askForSecret("code: ")
+            else { throw error }
+            try await self.reauthenticate(password: password, code: typed)
         }
     }
 

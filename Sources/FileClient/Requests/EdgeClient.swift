@@ -29,6 +29,7 @@ final class EdgeClient: Sendable {
     private let edges: [EdgeAddress]
     private let limits: EdgeAttempts.Limits
     private let waits: @Sendable (EdgeTrouble) -> Void
+    let askForSecret: @Sendable (_ prompt: String) async -> String?
     private let signer: RequestSigner
     private let environment: any Environment
     private let loop: any EventLoop
@@ -52,6 +53,7 @@ final class EdgeClient: Sendable {
         self.edges = options.edges
         self.limits = options.attempts
         self.waits = options.waits
+        self.askForSecret = options.askForSecret
         self.signer = signer
         self.environment = environment
         self.loop = loop

@@ -60,9 +60,7 @@ enum AuditOperations {
     private static func account(
         of drive: BucketName, _ request: FilesRequest
     ) throws(Problem) -> PersonName? {
-        guard let signedIn = request.signedIn, signedIn.person.isAdministrator,
-            try request.subject.scope == nil
-        else { return nil }
+        guard request.signedIn?.actsAsAdministrator == true else { return nil }
         return PersonName(drive.text)
     }
 

@@ -9,7 +9,7 @@ import Primitives
 enum JobOperations {
     /// Sessions with a scope get no jobs, which could go on without it.
     static func isWanted(_ request: FilesRequest) -> Bool {
-        request.signedIn?.session.scope == nil
+        request.signedIn?.session.fileScope == nil
             && request.exchange.head.fields.text("prefer")?.lowercased().contains("respond-async")
                 ?? false
     }

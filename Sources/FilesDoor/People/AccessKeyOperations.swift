@@ -47,6 +47,7 @@ enum AccessKeyOperations {
             try await request.accounts.deleteAccessKey(
                 id, of: person.owner, by: request.right, deadline: request.exchange.deadline)
         }
+        request.audit(.accessKeyDeleted, name: id.text, in: person.drive)
         await request.respond(.noContent)
     }
 }

@@ -46,26 +46,18 @@ enum PersonOperations {
         let person = try request.person
         let document = try await request.document()
         let password = try document.requiredText("password")
-        let former = try document.requiredText("current_password")
-        // Only a session that was made by the password just now may change it.
-        func signIn(_ password: String, _ label: String) -> PersonAuthenticator.SignIn {
-            PersonAuthenticator.SignIn(
-                name: person.text, password: password, label: label,
-                address: request.address)
-        }
-        var old = signIn(former, "password change")
-        old.code = try document.text("code", limitBytes: 64)
-        let proof = try await SessionOperations.signIn(old, request)
+        try await SessionOperations.reauthenticate(request, by: "current_password", in: document)
         try await solving { () throws(AccountFault) in
             try await request.accounts.setPassword(
-                password, of: person, by: .ofPerson(secret: proof.token),
-                deadline: request.exchange.deadline)
+                password, of: person, by: request.right, deadline: request.exchange.deadline)
         }
         request.audit(.passwordChanged, person)
         // The code opens one session, so that a new one needs another.
-        guard old.code == nil else { return await request.respond(.noContent) }
-        try await SessionOperations.respond(
-            signingIn: signIn(password, request.signedIn?.session.label ?? ""), request)
+        guard try document.text("code") == nil else { return await request.respond(.noContent) }
+        let signIn = PersonAuthenticator.SignIn(
+            name: person.text, password: password, label: request.signedIn?.session.label ?? "",
+            address: request.address)
+        try await SessionOperations.respond(signingIn: signIn, request)
     }
 
     // MARK: For administrators
@@ -74,7 +66,7 @@ enum PersonOperations {
     /// remembers a session for a second.
     static func requireAdministrator(_ request: FilesRequest) throws(Problem) {
         guard let signedIn = request.signedIn else { throw .notSignedIn }
-        guard signedIn.person.isAdministrator else {
+        guard signedIn.actsAsAdministrator else {
             throw Problem(AccountFault.forbidden)
         }
     }
@@ -106,7 +98,8 @@ enum PersonOperations {
                     new.name, changes, by: request.right, deadline: deadline)
             }
             return new.password == nil
-                ? try await request.accounts.invite(new.name, by: request.right, deadline: deadline)
+                ? try await request.accounts.invite(
+                    new.name, isReset: false, by: request.right, deadline: deadline)
                 : nil
         }
         request.audit(.personChanged, new.name, [.created])
@@ -211,7 +204,6 @@ enum PersonOperations {
             try await request.accounts.invite(
                 name, by: request.right, deadline: request.exchange.deadline)
         }
-        request.audit(.passwordChanged, name)
         await request.respond(.created, self.describe(secret, of: name))
     }
 

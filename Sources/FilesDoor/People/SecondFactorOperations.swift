@@ -39,10 +39,10 @@ enum SecondFactorOperations {
             throw .invalid("secret", "secret must be the one that POST has returned")
         }
         let code = try document.requiredText("code", limitBytes: 64)
-        let recovery = try await self.proving(document, code: nil, request) {
-            (proof) throws(AccountFault) in
+        let recovery = try await solving { () throws(AccountFault) in
             try await request.accounts.setSecondFactor(
-                secret, code: code, of: person, by: proof, deadline: request.exchange.deadline)
+                secret, code: code, of: person, by: request.right,
+                deadline: request.exchange.deadline)
         }
         request.audit(.secondFactorChanged, person)
         await request.respond(
@@ -51,34 +51,11 @@ enum SecondFactorOperations {
 
     static func remove(_ request: FilesRequest) async throws(Problem) {
         let person = try request.person
-        let document = try await request.document()
-        let code = try document.requiredText("code", limitBytes: 64)
-        try await self.proving(document, code: code, request) { (proof) throws(AccountFault) in
+        try await solving { () throws(AccountFault) in
             try await request.accounts.removeSecondFactor(
-                of: person, by: proof, deadline: request.exchange.deadline)
+                of: person, by: request.right, deadline: request.exchange.deadline)
         }
         request.audit(.secondFactorChanged, person)
         await request.respond(.noContent)
-    }
-
-    /// Only who has just given the password may change how they sign in.
-    private static func proving<Answer: Sendable>(
-        _ document: FilesDocument, code: String?, _ request: FilesRequest,
-        _ change: (Accounts.Right) async throws(AccountFault) -> Answer
-    ) async throws(Problem) -> Answer {
-        let person = try request.person
-        var signIn = PersonAuthenticator.SignIn(
-            name: person.text, password: try document.requiredText("current_password"),
-            label: "second factor", address: request.address)
-        signIn.code = code
-        let session = try await SessionOperations.signIn(signIn, request)
-        let result: Result<Answer, AccountFault>
-        do throws(AccountFault) {
-            result = .success(try await change(.ofPerson(secret: session.token)))
-        } catch { result = .failure(error) }
-        // If metadata doesn't answer now, the session stays in the person's list, where they can end it.
-        _ = try? await request.people.end(
-            session.name, of: person, deadline: request.exchange.deadline)
-        return try await solving { () throws(AccountFault) in try result.get() }
     }
 }

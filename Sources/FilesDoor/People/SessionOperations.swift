@@ -21,6 +21,26 @@ enum SessionOperations {
         try await self.respond(signingIn: signIn, request)
     }
 
+    /// Lets the request's session take sensitive actions for ten minutes.
+    static func reauthenticate(_ request: FilesRequest) async throws(Problem) {
+        let document = try await request.document()
+        try await self.reauthenticate(request, by: "password", in: document)
+        await request.respond(.noContent)
+    }
+
+    /// Checks the password in the named member of a document, and its `code`.
+    static func reauthenticate(
+        _ request: FilesRequest, by member: String, in document: FilesDocument
+    ) async throws(Problem) {
+        var signIn = PersonAuthenticator.SignIn(
+            name: try request.person.text,
+            password: try document.requiredText(member, limitBytes: Self.passwordLimitBytes),
+            label: request.signedIn?.session.label ?? "", address: request.address)
+        signIn.code = try document.text("code", limitBytes: 64)
+        signIn.existingToken = PersonAuthenticator.token(of: request.exchange)
+        _ = try await self.signIn(signIn, request)
+    }
+
     /// What the client calls itself, unless it names the session.
     static func label(
         _ document: FilesDocument, _ request: FilesRequest
@@ -42,7 +62,7 @@ enum SessionOperations {
         return AccessScope(try scope.role("role") ?? .manager, on: item)
     }
 
-    static func signIn(
+    private static func signIn(
         _ signIn: PersonAuthenticator.SignIn, _ request: FilesRequest
     ) async throws(Problem) -> PersonAuthenticator.NewSession {
         do throws(Refusal) {
@@ -67,11 +87,8 @@ enum SessionOperations {
         ) { fields in
             // Such a session is for an app. The browser that asks for it keeps its own.
             guard signIn.scope == nil else { return }
-            let secure = request.exchange.request.isSecure ? "; Secure" : ""
-            fields.addChecked(
-                "Set-Cookie",
-                "\(PersonAuthenticator.cookieName)=\(session.token); Path=/; HttpOnly; SameSite=Strict"
-                    + "; Max-Age=\(PersonAuthenticator.lifetimeSeconds)\(secure)")
+            let cookie = SessionCookie(for: request.exchange.request)
+            fields.addChecked("Set-Cookie", cookie.header(token: session.token))
         }
     }
 
@@ -122,7 +139,7 @@ enum SessionOperations {
         }
         let current = request.signedIn?.session.token
         // Such a session can end only itself.
-        let isOther = id != "current" && request.signedIn?.session.scope != nil
+        let isOther = id != "current" && request.signedIn?.session.mayManageAccount != true
         let session =
             isOther
             ? nil

@@ -131,7 +131,7 @@ enum TeamOperations {
                 deadline: request.exchange.deadline)
         }
         // Managers of the team see it in its drive, and the person in theirs.
-        request.audit(.personChanged, person, in: team.drive)
+        if role == nil { request.audit(.memberRemoved, person, in: team.drive) }
         request.audit(.personChanged, team, in: person.drive)
         await request.respond(.noContent)
     }

@@ -15,10 +15,10 @@ extension FilesRoute {
         .init(.get, "files/{}/presigned-url", ReferenceOperations.download),
         .init(.patch, "files/{}/chunks", ReferenceOperations.checkChunks),
         // An upload by S3 can write to the person's whole drive, so a session with a scope must not have one.
-        .init(.post, "api/initiate-upload", for: .people, PartOperations.begin),
-        .init(.post, "api/get-presigned-url", for: .people, PartOperations.sign),
-        .init(.put, "api/parts/{}/{}", for: .people, PartOperations.put),
-        .init(.post, "api/complete-upload", for: .people, PartOperations.complete),
+        .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
+        .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
+        .init(.put, "api/parts/{}/{}", for: .allFiles, PartOperations.put),
+        .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
     ]
 
     private static let referencePrefixes = ["/files/", "/dropbox/v1/files/", "/api/"]

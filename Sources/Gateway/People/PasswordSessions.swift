@@ -5,10 +5,21 @@ import HTTPTransport
 import IORuntime
 import ObjectAccess
 import Primitives
+import Synchronization
 
 /// Remembers which sessions names and passwords have opened, so that clients that send them with each request don't have
 /// them hashed each time.
-struct PasswordSessions: Sendable {
+///
+/// A hit tells the client that its password is right, without the leader's guess limit. So an entry
+/// serves only the address that made it, and lookups have a guess limit of their own.
+final class PasswordSessions: Sendable {
+    struct Source: Hashable, Sendable {
+        let user: PersonName?
+        let network: ClientNetwork
+    }
+
+    /// Different wrong passwords without a wait.
+    private static let freeGuesses = 5
     private static let lifetime: Duration = .seconds(3_600)
     /// Longer than a session is remembered, so that no request meets its end.
     static let sessionSeconds: UInt32 = 2 * 3_600
@@ -17,6 +28,7 @@ struct PasswordSessions: Sendable {
     /// Keys are hashes with a salt of this process. Values are tokens.
     let known: FactCache<[UInt8], String, Refusal>
     private let salt: [UInt8]
+    private let delays = Mutex(GuessDelays<Source>())
 
     init(salt: [UInt8]) {
         self.salt = salt
@@ -25,8 +37,28 @@ struct PasswordSessions: Sendable {
             mostAbsences: 0)
     }
 
-    func key(name: String, password: String) -> [UInt8] {
-        SHA256.hash(self.salt + Array(name.utf8) + [0] + Array(password.utf8))
+    func key(of password: String, from source: Source) -> [UInt8] {
+        let text = "\(source.user?.text ?? "")\0\(source.network.text)\0\(password)"
+        return SHA256.hash(self.salt + Array(text.utf8))
+    }
+
+    /// Admits a lookup. A miss counts as a wrong guess until `verified` is called.
+    ///
+    /// - Throws: 429 if the source has to wait, whether its password is right or not.
+    func admit(_ key: [UInt8], from source: Source, now: Instant) throws(Refusal) {
+        let wait = self.delays.withLock { delays -> Duration? in
+            if let wait = delays.wait(for: source, free: Self.freeGuesses, now: now) { return wait }
+            if !self.known.contains(key, at: now) {
+                delays.failed(source, guess: GuessFingerprint(salted: key), now: now)
+            }
+            return nil
+        }
+        guard let wait else { return }
+        throw .tooManyPasswords(waitSeconds: UInt64(clamping: wait.components.seconds + 1))
+    }
+
+    func verified(_ key: [UInt8], from source: Source) {
+        self.delays.withLock { $0.forgive(source, guess: GuessFingerprint(salted: key)) }
     }
 }
 
@@ -39,7 +71,7 @@ extension PersonAuthenticator {
         askingByName exchange: DoorExchange, label: String
     ) async throws(Refusal) -> SignedInPerson? {
         guard let credentials = Self.credentials(of: exchange.head) else {
-            return try await self.person(asking: exchange.head, deadline: exchange.deadline)
+            return try await self.person(asking: exchange, deadline: exchange.deadline)
         }
         return try await self.person(
             named: credentials.name, password: credentials.password, label: label,
@@ -57,7 +89,10 @@ extension PersonAuthenticator {
         guard PersonalSecret(password) == nil else {
             return try await self.person(withToken: password, deadline: deadline)
         }
-        let key = self.byPassword.key(name: name, password: password)
+        let source = PasswordSessions.Source(
+            user: PersonName(name), network: ClientNetwork(address))
+        let key = self.byPassword.key(of: password, from: source)
+        try self.byPassword.admit(key, from: source, now: self.environment.now)
         // A remembered session may have been ended since.
         for _ in 0..<2 {
             let token = try await self.byPassword.known.fact(
@@ -65,7 +100,10 @@ extension PersonAuthenticator {
             ) { () async throws(Refusal) -> String? in
                 var signIn = SignIn(name: name, password: password, label: label, address: address)
                 signIn.lifetimeSeconds = PasswordSessions.sessionSeconds
-                return try await self.signIn(signIn, deadline: deadline).token
+                signIn.scope = .allFiles
+                let session = try await self.signIn(signIn, deadline: deadline)
+                self.byPassword.verified(key, from: source)
+                return session.token
             }
             guard let token else { return nil }
             if let person = try await self.person(withToken: token, deadline: deadline) {

@@ -28,8 +28,6 @@ package final class PersonAuthenticator: Sendable {
     /// A session ends after this time, whether it is used or not.
     package static let lifetimeSeconds: UInt32 = 180 * 86_400
 
-    package static let cookieName = "holdfast-session"
-
     package init(
         environment: any Environment, cluster: ClusterClient, passwords: PasswordHashing
     ) {
@@ -46,9 +44,9 @@ package final class PersonAuthenticator: Sendable {
 
     /// Nil if the request has no valid token.
     package func person(
-        asking request: RequestHead, deadline: Instant
+        asking exchange: DoorExchange, deadline: Instant
     ) async throws(Refusal) -> SignedInPerson? {
-        guard let text = Self.token(of: request) else { return nil }
+        guard let text = Self.token(of: exchange) else { return nil }
         return try await self.person(withToken: text, deadline: deadline)
     }
 
@@ -69,6 +67,17 @@ package final class PersonAuthenticator: Sendable {
                 return found
             }
         } catch { throw Refusal(of: error) }
+    }
+
+    /// Returns whether a request's session may take sensitive actions without the password.
+    package func isRecentlyAuthenticated(
+        _ session: PersonSession, of exchange: DoorExchange, deadline: Instant
+    ) async throws(Refusal) -> Bool {
+        if session.isRecentlyAuthenticated(at: self.environment.wallClock) { return true }
+        // The user may have given the password a moment ago, at any edge.
+        self.forget(session.token)
+        let current = try await self.person(asking: exchange, deadline: deadline)
+        return current?.session.isRecentlyAuthenticated(at: self.environment.wallClock) == true
     }
 
     /// Lets the person see when the session was last used. Nobody waits for this, and it may fail.
@@ -92,11 +101,11 @@ package final class PersonAuthenticator: Sendable {
         guard let field = exchange.head.fields.text("authorization"),
             field.lowercased().hasPrefix("bearer ")
         else { return nil }
-        let signedIn = try await self.person(asking: exchange.head, deadline: exchange.deadline)
+        let signedIn = try await self.person(asking: exchange, deadline: exchange.deadline)
         guard let signedIn else {
             throw Refusal(.forbidden, "The session has ended; sign in again")
         }
-        guard signedIn.session.scope == nil else {
+        guard signedIn.session.mayManageAccount else {
             throw Refusal(.forbidden, "A session with a scope opens only the files API")
         }
         let principal = Principal(
@@ -106,21 +115,18 @@ package final class PersonAuthenticator: Sendable {
     }
 
     /// The token that a request carries, wherever it is.
-    package static func token(of request: RequestHead) -> String? {
-        if let field = request.fields.text("authorization") {
+    package static func token(of exchange: DoorExchange) -> String? {
+        if let field = exchange.head.fields.text("authorization") {
             let words = field.split(separator: " ", maxSplits: 1)
             guard words.count == 2 else { return nil }
             switch words[0].lowercased() {
             case "bearer": return String(words[1])
-            case "basic": return Self.credentials(of: request)?.password
+            case "basic": return Self.credentials(of: exchange.head)?.password
             default: return nil
             }
         }
-        guard let cookies = request.fields.text("cookie") else { return nil }
-        return cookies.split(separator: ";").lazy
-            .map { $0.drop { $0 == " " } }
-            .first { $0.hasPrefix(Self.cookieName + "=") }
-            .map { String($0.dropFirst(Self.cookieName.utf8.count + 1)) }
+        return exchange.head.fields.text("cookie").flatMap(
+            SessionCookie(for: exchange.request).token)
     }
 
     /// The name and password of HTTP's basic authentication (RFC 7617).
@@ -129,11 +135,22 @@ package final class PersonAuthenticator: Sendable {
         let words = field.split(separator: " ", maxSplits: 1)
         guard words.count == 2, words[0].lowercased() == "basic",
             let plain = Base64.decode(String(words[1])),
-            let colon = plain.firstIndex(of: UInt8(ascii: ":")),
-            let name = String(validating: plain[..<colon], as: UTF8.self),
-            let password = String(validating: plain[(colon + 1)...], as: UTF8.self)
+            let colon = plain.firstIndex(of: UInt8(ascii: ":"))
         else { return nil }
-        return (name, password)
+        return (Self.text(plain[..<colon]), Self.text(plain[(colon + 1)...]))
+    }
+
+    /// What Windows-1252 has at 0x80 to 0x9f, where Latin-1 has control characters.
+    private static let windowsScalars = Array(
+        "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ".unicodeScalars)
+
+    /// Decodes UTF-8, or else Latin-1, which Windows and Python's `requests` send (RFC 7617 §B.2).
+    private static func text(_ bytes: ArraySlice<UInt8>) -> String {
+        if let text = String(validating: bytes, as: UTF8.self) { return text }
+        let scalars = bytes.map {
+            (0x80...0x9f).contains($0) ? Self.windowsScalars[Int($0) - 0x80] : Unicode.Scalar($0)
+        }
+        return String(String.UnicodeScalarView(scalars))
     }
 
     /// Whether the token came in a cookie, which browsers also send for pages of other sites.
@@ -161,6 +178,8 @@ package final class PersonAuthenticator: Sendable {
         package var scope: AccessScope?
         /// The session ends after this time, whether it is used or not.
         package var lifetimeSeconds = PersonAuthenticator.lifetimeSeconds
+        /// The token of a session to reauthenticate, or `nil` to create a session.
+        package var existingToken: String?
 
         package init(name: String, password: String, label: String, address: String) {
             self.name = name
@@ -180,7 +199,7 @@ package final class PersonAuthenticator: Sendable {
         let (salt, cost) = (record?.salt ?? [], record?.costBits ?? PasswordRecord.newCostBits)
         guard
             let key = await self.passwords.key(
-                of: wanted.password, salt: salt, costBits: cost)
+                of: wanted.password, salt: salt, costBits: cost, from: wanted.address)
         else {
             throw .tooManyPasswords(waitSeconds: Self.crowdSeconds)
         }
@@ -189,7 +208,8 @@ package final class PersonAuthenticator: Sendable {
         let secret = PersonalSecret(
             .session, in: person.slot,
             random: self.environment.randomBytes(PersonalSecret.randomBytes))
-        let session = SessionToken(of: secret.text)
+        let token = wanted.existingToken ?? secret.text
+        let session = SessionToken(of: token)
         let outcome: ClusterClient.SignIn
         do throws(ClusterFault) {
             outcome = try await self.cluster.signIn(person, deadline: deadline) { group in
@@ -199,11 +219,12 @@ package final class PersonAuthenticator: Sendable {
                     address: wanted.address)
                 request.code = wanted.code
                 request.scope = wanted.scope
+                request.isReauthentication = wanted.existingToken != nil
                 return request
             }
         } catch { throw Refusal(of: error) }
         switch outcome {
-        case .signedIn: return NewSession(token: secret.text, name: session)
+        case .signedIn: return NewSession(token: token, name: session)
         case .wrongPassword: throw Self.wrongPassword
         case .codeNeeded: throw Self.codeNeeded
         case .tooManyAttempts(let seconds):

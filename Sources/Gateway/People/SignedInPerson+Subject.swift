@@ -8,7 +8,7 @@ extension SignedInPerson {
     package func subject(at address: String) -> Subject {
         var subject = Subject(self.person.name)
         subject.teams = self.person.teams
-        subject.scope = self.session.scope
+        subject.scope = self.session.fileScope
         subject.origin = RequestOrigin(address: address, label: self.session.label)
         return subject
     }

@@ -44,7 +44,7 @@ struct PersonalCalls: Sendable {
             deadline: environment.now + Self.proofTimeout
         ).found
         // Whoever has a session for a few files must not become its person.
-        guard let signedIn, signedIn.session.scope == nil else { return nil }
-        return .session(signedIn, age: environment.wallClock - signedIn.session.created)
+        guard let signedIn, signedIn.session.mayManageAccount else { return nil }
+        return .session(signedIn, age: environment.wallClock - signedIn.session.authenticated)
     }
 }

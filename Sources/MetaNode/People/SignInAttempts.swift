@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import IORuntime
 import Primitives
 
 /// Slows the guessing of passwords. Nobody is locked out: a wait ends by itself, and an address from which a
@@ -8,7 +9,12 @@ package struct SignInAttempts {
     private struct Source: Hashable {
         let person: PersonName
         /// Empty for all addresses together.
-        let address: String
+        let network: ClientNetwork
+
+        init(person: PersonName, address: String) {
+            self.person = person
+            self.network = ClientNetwork(address)
+        }
     }
 
     private var delays = GuessDelays<Source>()
@@ -36,24 +42,28 @@ package struct SignInAttempts {
     }
 
     /// Counts an attempt as failed, unless it must wait. Returns how long.
-    package mutating func begin(for person: PersonName, at address: String, now: Instant)
-        -> Duration?
-    {
+    package mutating func begin(
+        for person: PersonName, at address: String, guess: GuessFingerprint? = nil, now: Instant
+    ) -> Duration? {
         if let wait = self.wait(for: person, at: address, now: now) { return wait }
-        self.failed(for: person, at: address, now: now)
+        self.failed(for: person, at: address, guess: guess, now: now)
         return nil
     }
 
     /// Takes back a failure that was none.
-    package mutating func forgive(_ person: PersonName, at address: String) {
+    package mutating func forgive(
+        _ person: PersonName, at address: String, guess: GuessFingerprint? = nil
+    ) {
         for address in [address, ""] {
-            self.delays.forgive(Source(person: person, address: address))
+            self.delays.forgive(Source(person: person, address: address), guess: guess)
         }
     }
 
-    package mutating func failed(for person: PersonName, at address: String, now: Instant) {
+    package mutating func failed(
+        for person: PersonName, at address: String, guess: GuessFingerprint? = nil, now: Instant
+    ) {
         for address in [address, ""] {
-            self.delays.failed(Source(person: person, address: address), now: now)
+            self.delays.failed(Source(person: person, address: address), guess: guess, now: now)
         }
     }
 

@@ -13,9 +13,12 @@ final class SignInDesk: Sendable {
 
     func answer(_ request: SignInRequest, on meta: MetaNode) async -> PeerAnswer {
         let (person, address) = (request.person, request.address)
+        // A repeated code is a new guess, since the right one changes with time.
+        let guess = request.code == nil ? GuessFingerprint(salted: request.passwordKey) : nil
+        func forgive() { self.attempts.withLock { $0.forgive(person, at: address, guess: guess) } }
         // An attempt counts as failed until the password has proven right: many may come at once.
         let wait = self.attempts.withLock {
-            $0.begin(for: person, at: address, now: meta.environment.now)
+            $0.begin(for: person, at: address, guess: guess, now: meta.environment.now)
         }
         if let wait {
             let seconds = UInt32(clamping: wait.components.seconds + 1)
@@ -28,14 +31,14 @@ final class SignInDesk: Sendable {
         let account: Person?
         switch found {
         case .success(.refused(let refusal)):
-            self.attempts.withLock { $0.forgive(person, at: address) }
+            forgive()
             return Self.response(.refused(refusal))
         case .success(.answer(.slotNotOwned, _)):
-            self.attempts.withLock { $0.forgive(person, at: address) }
+            forgive()
             return Self.response(.slotNotOwned)
         case .success(.answer(let answer, _)): account = answer.found(by: PersonQuery.self)
         case .failure(let fault):
-            self.attempts.withLock { $0.forgive(person, at: address) }
+            forgive()
             return .refused(
                 code: MetaCallRefusal.state, message: "the state cannot be read: \(fault)")
         }
@@ -45,19 +48,20 @@ final class SignInDesk: Sendable {
         }
         var terms = SessionTerms()
         terms.scope = request.scope
+        terms.isReauthentication = request.isReauthentication
         terms.origin = RequestOrigin(address: address, label: request.label)
         switch await self.proof(for: request, on: meta) {
         case .success(.some(let proof)): terms.proof = proof
         case .success(nil):
             // A client that doesn't know yet that it needs a code has guessed nothing.
-            if request.code == nil { self.attempts.withLock { $0.forgive(person, at: address) } }
+            if request.code == nil { forgive() }
             return Self.response(.codeNeeded)
         case .failure(.none): break
         case .failure(.unreadable(let reason)):
             return .refused(code: MetaCallRefusal.state, message: reason)
         }
         // A code may have been used before, which only the command finds out.
-        if terms.proof == nil { self.attempts.withLock { $0.forgive(person, at: address) } }
+        if terms.proof == nil { forgive() }
         var session = CreatePersonSession(
             person: person, token: request.token, label: request.label,
             lifetimeSeconds: request.lifetimeSeconds, password: password.sha256)
@@ -69,7 +73,7 @@ final class SignInDesk: Sendable {
             guard results.first?.read(as: CreatePersonSession.Outcome.self) == .signedIn else {
                 return Self.response(terms.proof == nil ? .wrongPassword : .codeNeeded)
             }
-            if terms.proof != nil { self.attempts.withLock { $0.forgive(person, at: address) } }
+            if terms.proof != nil { forgive() }
             self.attempts.withLock { $0.succeeded(for: person, at: address) }
             return Self.response(.signedIn)
         case .refused(let refusal): return Self.response(.refused(refusal))

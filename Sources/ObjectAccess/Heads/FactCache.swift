@@ -167,6 +167,9 @@ package final class FactCache<Key: Hashable & Sendable, Fact: Sendable, Fault: E
         }
     }
 
+    /// Returns whether `fact` has an answer for the key without asking.
+    package func contains(_ key: Key, at now: Instant) -> Bool { self.valid(key, at: now) != nil }
+
     @inlinable package func forget(_ key: Key, if isMeant: (Fact) -> Bool = { _ in true }) {
         self.state.withLock { state in
             for index in (state.asking[key] ?? []).indices {

@@ -422,7 +422,7 @@ def code(secret):
 # With a second factor, login needs a code.
 secret = carol.client.send("POST", "me/second-factor", {}, None)["secret"]
 recovery = carol.client.send("PUT", "me/second-factor", {
-    "secret": secret, "code": code(secret), "current_password": carol.password,
+    "secret": secret, "code": code(secret),
 }, None)["recovery_codes"]
 again = [
     "login", f"http://{edges[2]}", "--username", "carol", "--password-file",

@@ -361,7 +361,6 @@ def use_second_factor(browser, ada, password):
     expect(ada.page.get_by_role("img", name="QR code")).to_be_visible()
     ada.expect_usable_by_all()
     ada.page.get_by_label("Code from your app").fill(code_now(secret))
-    ada.page.get_by_label("Current password").fill(password)
     ada.page.get_by_role("dialog").get_by_role("button", name="Turn on").click()
     code = ada.page.get_by_role("textbox", name="All codes").input_value().split()[0]
     ada.press("I have kept them")

@@ -149,8 +149,8 @@ table = {
     "post me/second-factor": (lambda: ("POST", "me/second-factor", None), account_makers),
     "put me/second-factor": (
         lambda: ("PUT", "me/second-factor", factor), with_status(accounts, 400)),
-    "delete me/second-factor": (
-        lambda: ("DELETE", "me/second-factor", factor), with_status(accounts, 400)),
+    "delete me/second-factor": (lambda: ("DELETE", "me/second-factor", None), with_status(accounts, 204)),
+    "post me/reauthenticate": (lambda: ("POST", "me/reauthenticate", {"code": "0"}), with_status(accounts, 400)),
     "get people": (lambda: ("GET", "people", None), administrators),
     "post people": (
         lambda: ("POST", "people", {"username": new("person")}), with_status(administrators, 201)),

@@ -133,8 +133,7 @@ secret = proposed["secret"]
 assert proposed["url"].startswith("otpauth://totp/") and f"secret={secret}" in proposed["url"]
 sign_in("dan", passwords["dan"])
 await_step()
-new_factor = {"secret": secret, "code": code(secret, -1), "current_password": passwords["dan"]}
-dan.send("PUT", "me/second-factor", new_factor | {"current_password": "wrong"}, status=401)
+new_factor = {"secret": secret, "code": code(secret, -1)}
 assert dan.send("PUT", "me/second-factor", new_factor | {"code": "12345"}, status=400)["field"] == "code"
 recovery = dan.send("PUT", "me/second-factor", new_factor)["recovery_codes"]
 assert len(set(recovery)) == 10
@@ -152,14 +151,11 @@ dan.send("PUT", "me/password", change, status=401)
 dan.send("PUT", "me/password", change | {"code": recovery[1].upper()}, status=204)
 passwords["dan"] = "another password"
 dan = Client(try_code(code(secret, 1))["token"])
-remove = {"current_password": passwords["dan"], "code": "000000"}
-dan.send("DELETE", "me/second-factor", remove, status=401)
-dan.send("DELETE", "me/second-factor", remove | {"code": recovery[2]}, status=204)
+dan.send("DELETE", "me/second-factor", status=204)
 dan = sign_in("dan", passwords["dan"])
 # The operator helps people who have lost everything.
 secret = dan.send("POST", "me/second-factor", status=201)["secret"]
-dan.send("PUT", "me/second-factor", {
-    "secret": secret, "code": code(secret), "current_password": passwords["dan"]})
+dan.send("PUT", "me/second-factor", {"secret": secret, "code": code(secret)})
 passwords["dan"] = operate("reset", "dan")
 dan = sign_in("dan", passwords["dan"])
 
@@ -392,7 +388,7 @@ assert by_camera["session"] == "camera" and by_camera["address"] == "127.0.0.1",
 assert [entry for entry in log if entry["session"] == "link: Offers"], log
 
 log = ada.send("GET", "audit?drive=crew")["entries"]
-assert {("personChanged", "ada", "bob"), ("personChanged", "ada", "eve")} <= {
+assert {("memberAdded", "ada", "bob"), ("memberAdded", "ada", "eve")} <= {
     (entry["action"], entry["username"], entry["name"]) for entry in log}, log
 
 

@@ -99,7 +99,7 @@ def sign_in_by_browser():
     send("POST", "/index.php/login/v2/poll", token, 404, user=None)
     # Edges tell each other, which takes a moment.
     content = wait("another edge knows the page", lambda: succeed("GET", page, at=1))
-    assert b"A &lt;program&gt;" in content
+    assert b"Unknown app" in content and b"program&gt;" not in content
     _, content = send("POST", page, "username=dora&password=wrong", 401, user=None, at=1)
     assert b"The username or the password is wrong" in content
     send("POST", page, f"username=dora&password={password}", 200, user=None, at=1)

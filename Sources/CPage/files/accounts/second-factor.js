@@ -3,13 +3,10 @@
 import {proposeSecondFactor, hasSecondFactor, removeSecondFactor, setSecondFactor} from "../core/session.js";
 import {button, element} from "../core/dom.js";
 import {copyField} from "../parts/copy-field.js";
-import {askForm, openDialog} from "../parts/dialog.js";
+import {ask, askForm, openDialog} from "../parts/dialog.js";
 import {field} from "../parts/form.js";
 import {notify, report} from "../parts/notices.js";
 import {qrCode} from "../parts/qr-code.js";
-
-const passwordField = () => field("Current password", "current_password",
-    {type: "password", autocomplete: "current-password", required: true, maxlength: 200});
 
 export function codeField(hint = null) {
     return field("Code from your app", "code",
@@ -39,10 +36,9 @@ export class SecondFactorCard {
                     element("p", {}, "Scan this with an app for codes, such as Aegis or Google Authenticator."),
                     qrCode(url, "QR code with the secret below"),
                     copyField("Secret", secret),
-                    codeField("The app shows it now"), passwordField(),
+                    codeField("The app shows it now"),
                 ],
-                save: values => setSecondFactor({secret, code: values.code.trim(),
-                    current_password: values.current_password}),
+                save: values => setSecondFactor({secret, code: values.code.trim()}),
             });
             if (codes) await showRecoveryCodes(codes);
             await this.load();
@@ -52,20 +48,19 @@ export class SecondFactorCard {
     }
 
     async #turnOff() {
-        const isOff = await askForm({
-            title: "Turn off the second factor?", action: "Turn off", kind: "primary danger",
-            content: [
-                element("p", {}, "Then your password alone is enough to sign in."),
-                codeField("Or one of your recovery codes"), passwordField(),
-            ],
-            save: async values => {
-                await removeSecondFactor({code: values.code.trim(), current_password: values.current_password});
-                return true;
-            },
-        });
-        if (!isOff) return;
-        notify("The second factor is off");
-        await this.load().catch(report);
+        const answer = await ask("Turn off the second factor?",
+            element("p", {}, "Then your password alone is enough to sign in."), [
+                {text: "Cancel", outcome: null},
+                {text: "Turn off", outcome: "off", kind: "primary danger"},
+            ]);
+        if (answer !== "off") return;
+        try {
+            await removeSecondFactor();
+            notify("The second factor is off");
+            await this.load();
+        } catch (error) {
+            report(error, "Couldn’t turn off two-factor authentication");
+        }
     }
 }
 

@@ -27,6 +27,13 @@ export const noAnswer = "Holdfast doesn’t answer. Try again in a moment";
 /** Dispatches `signed-out` when the server no longer knows the session. */
 export const sessionEvents = new EventTarget();
 
+let reauthenticate = async () => false;
+
+/** Sets what asks for the password when a request needs it. It returns false if the user cancels. */
+export function onReauthenticationRequired(callback) {
+    reauthenticate = callback;
+}
+
 const answerLimitMilliseconds = 30_000;
 /**
  * A machine that vanishes refuses no connection, so the page looks for another edge when an answer takes so long. Most
@@ -68,11 +75,16 @@ export async function send(method, operation, options = {}) {
             clearTimeout(silence);
         }
     };
+    let mayReauthenticate = true;
     for (;;) {
         try {
             return await atEdge(ask, {mayRepeat: isRead});
         } catch (error) {
             if (signal?.aborted || !(error instanceof Problem)) throw error;
+            if (error.kind === "reauthentication-required" && mayReauthenticate) {
+                mayReauthenticate = false;
+                if (await reauthenticate()) continue;
+            }
             if (!error.isPassing || pauses.length === 0) throw error;
             await pause(pauses.shift());
         }

@@ -37,6 +37,11 @@ export function changePassword(current, password, code = null) {
     return send("PUT", "me/password", {body: {current_password: current, password, code}});
 }
 
+/** Allows sensitive actions for ten minutes. */
+export function reauthenticate(password, code = null) {
+    return send("POST", "me/reauthenticate", {body: {password, code}});
+}
+
 export function hasSecondFactor() {
     return send("GET", "me/second-factor").then(answer => answer.enabled);
 }
@@ -51,8 +56,8 @@ export function setSecondFactor(proof) {
     return send("PUT", "me/second-factor", {body: proof}).then(answer => answer.recovery_codes);
 }
 
-export function removeSecondFactor(proof) {
-    return send("DELETE", "me/second-factor", {body: proof});
+export function removeSecondFactor() {
+    return send("DELETE", "me/second-factor");
 }
 
 export async function signOut() {

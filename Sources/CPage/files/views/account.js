@@ -139,7 +139,7 @@ export class AccountView {
         const details = [
             !session.current && `Last used ${format.fullDate(session.last_used_at)}`,
             `signed in ${format.fullDate(session.created_at)}`,
-            session.scope && titleOfRole(session.scope.role).toLowerCase(),
+            session.scope && `files only, as ${titleOfRole(session.scope.role).toLowerCase()}`,
         ].filter(Boolean).join(" · ");
         return element("li", {}, icon("device"),
             element("div", {}, element("strong", {}, session.label),

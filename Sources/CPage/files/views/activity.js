@@ -23,6 +23,12 @@ const actions = {
     personChanged: {icon: "person", text: "Changed the account"},
     personRemoved: {icon: "person", text: "Removed the account"},
     secondFactorChanged: {icon: "key", text: "Changed the second factor"},
+    passwordReset: {icon: "key", text: "Reset the password of"},
+    accessKeyCreated: {icon: "key", text: "Created the access key"},
+    accessKeyDeleted: {icon: "key", text: "Deleted the access key"},
+    memberAdded: {icon: "person", text: "Gave a team role to"},
+    memberRemoved: {icon: "person", text: "Removed the team member"},
+    driveTransferred: {icon: "move", text: "Transferred the drive to"},
 };
 
 /** What an administrator has changed of an account. */
@@ -122,5 +128,6 @@ export class ActivityView {
 function describe({action, name, username, count, changes = []}) {
     if (changes.length > 0) return `${changes.map(change => changesOfAccount[change]).join(", ")}: ${name}`;
     const {text} = actions[action] ?? {text: action};
-    return `${text}${name && name !== username ? ` “${name}”` : ""}${count > 1 ? `, ${count} times` : ""}`;
+    const isNamed = name !== username || /^(passwordReset|member|driveTransferred)/.test(action);
+    return `${text}${name && isNamed ? ` “${name}”` : ""}${count > 1 ? `, ${count} times` : ""}`;
 }
