@@ -37,6 +37,18 @@ extension ClusterClient {
         }
     }
 
+    /// Whether a node's process responds to a call by the deadline, whatever its roles.
+    package func responds(_ node: NodeID, by deadline: Instant) async -> Bool {
+        do throws(CallFault) {
+            _ = try await self.peers.call(
+                node, PeerRequest(kind: StoreCallKind.status, head: []), deadline: deadline)
+            return true
+        } catch {
+            if case .refused = error { return true }
+            return error == .overloaded
+        }
+    }
+
     /// Has a command decided in one group that may be repeated without harm: one that concerns the whole
     /// group, or chunks of many slots.
     package func propose<Asked: Command>(

@@ -6,31 +6,45 @@ import Primitives
 
 /// What a backup asks of a cluster besides the files.
 extension ClusterOperator {
-    /// Everybody who was not removed, with their drives, in the order of names.
+    /// All users and teams that were not removed, with their drives, in the order of names.
     package func savedPeople() async throws(OperatorFault) -> SavedPeople {
-        let people = try await self.withAccounts {
+        let (people, teams) = try await self.withAccounts {
             (accounts, deadline) async throws(AccountFault) in
-            try await accounts.people(deadline: deadline)
+            (
+                try await accounts.people(deadline: deadline),
+                try await accounts.teams(deadline: deadline)
+            )
         }
         var saved = SavedPeople(of: self.clusterID)
         for person in people {
-            let owned = try await self.ask { () async throws(ClusterFault) in
-                try await self.cluster.buckets(of: person.name.owner, deadline: self.deadline)
-            }
             var entry = SavedPeople.Entry(person)
-            for bucket in owned where bucket.isDrive {
-                let quota = try await self.use(of: bucket.name, for: person.name).row.quotaBytes
-                if bucket.name == person.name.drive {
-                    entry.quotaBytes = quota
-                } else {
-                    saved.inheritedDrives.append(
-                        SavedPeople.InheritedDrive(
-                            name: bucket.name.text, owner: person.name.text, quotaBytes: quota))
-                }
-            }
+            entry.quotaBytes = try await self.addDrives(of: person.name, to: &saved)
             saved.people.append(entry)
         }
+        saved.teams = []
+        for team in teams {
+            let quota = try await self.addDrives(of: team.name, to: &saved)
+            let members = team.members.map {
+                SavedPeople.Member(name: $0.person.text, role: $0.role.rawValue)
+            }
+            saved.teams?.append(.init(name: team.name.text, members: members, quotaBytes: quota))
+        }
         return saved
+    }
+
+    /// Adds an owner's further drives, and returns the quota of the drive with the owner's name.
+    private func addDrives(
+        of owner: PersonName, to saved: inout SavedPeople
+    ) async throws(OperatorFault) -> UInt64? {
+        let owned = try await self.ask { () async throws(ClusterFault) in
+            try await self.cluster.buckets(of: owner.owner, deadline: self.deadline)
+        }
+        for bucket in owned where bucket.isDrive && bucket.name != owner.drive {
+            let quota = try await self.use(of: bucket.name, for: owner).row.quotaBytes
+            saved.inheritedDrives.append(
+                .init(name: bucket.name.text, owner: owner.text, quotaBytes: quota))
+        }
+        return try await self.use(of: owner.drive, for: owner).row.quotaBytes
     }
 
     private func use(

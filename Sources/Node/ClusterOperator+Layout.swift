@@ -140,15 +140,7 @@ extension ClusterOperator {
     private func ledgers() async throws(OperatorFault) -> [RepairLedger] {
         var ledgers: [RepairLedger] = []
         for group in self.cluster.dataGroups {
-            let answer = try await self.ask { () async throws(ClusterFault) in
-                try await self.cluster.query(
-                    RepairLedgerQuery(), in: group, freshness: .linearizable,
-                    deadline: self.deadline)
-            }
-            guard let report = answer.found else {
-                throw .cluster("group \(group) does not say how its chunks stand")
-            }
-            ledgers.append(report.ledger)
+            ledgers.append(try await self.read(RepairLedgerQuery(), in: group).ledger)
         }
         return ledgers
     }

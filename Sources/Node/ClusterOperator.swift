@@ -241,29 +241,6 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    /// Removes a node for ever.
-    ///
-    /// - Parameter isLost: it may still vote: it will not come back, whatever it held.
-    package func remove(_ node: NodeID, isLost: Bool) async throws(OperatorFault) {
-        let standings = try await self.standings()
-        guard let standing = standings.first(where: { $0.record.id == node }) else {
-            throw .noSuchNode(node)
-        }
-        if standing.record.isRemoved { return }
-        guard isLost || standing.votesIn.isEmpty && standing.learnsIn.isEmpty else {
-            let groups = standing.votesIn.map(\.description).joined(separator: ",")
-            throw .refused(
-                "node \(node) votes in groups \(groups): `holdfast node drain` first, or --lost "
-                    + "when it will never come back")
-        }
-        if !isLost, let copies = try await self.copiesNeeded(of: node) {
-            throw .refused(
-                "node \(node) \(copies): `holdfast node drain` first, or --lost when it will never "
-                    + "come back")
-        }
-        try await self.set(.removed, of: standing.record)
-    }
-
     private static func find(
         _ node: NodeID, in nodes: [NodeRecord]
     ) throws(OperatorFault) -> NodeRecord {
@@ -274,7 +251,7 @@ package struct ClusterOperator: Sendable {
         return record
     }
 
-    private func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorFault) {
+    func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorFault) {
         let result = try await self.register(record.with(state))
         guard result == .nodeRegistered else {
             throw .refused("group 0 does not change node \(record.id): \(result)")

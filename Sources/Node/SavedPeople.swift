@@ -7,7 +7,7 @@ import Primitives
 /// The names of members never change, and a reader ignores those that it doesn't know.
 package struct SavedPeople: Codable, Equatable, Sendable {
     package static let fileName = "people.json"
-    private static let currentVersion = 1
+    private static let currentVersion = 2
 
     private let version: Int
     /// The cluster that was saved.
@@ -15,7 +15,9 @@ package struct SavedPeople: Codable, Equatable, Sendable {
     /// When the last run began that has saved everything; nil while there was none since a change of this file.
     package var completed: String?
     package var people: [Entry] = []
-    /// Drives of people who were removed, which now belong to others.
+    /// Nil in a backup of format 1.
+    package var teams: [TeamEntry]?
+    /// Drives that don't have their owner's name: a team's further drives, and those of removed users and teams.
     package var inheritedDrives: [InheritedDrive] = []
 
     package struct Entry: Codable, Equatable, Sendable {
@@ -39,15 +41,29 @@ package struct SavedPeople: Codable, Equatable, Sendable {
         }
     }
 
+    package struct TeamEntry: Codable, Equatable, Sendable {
+        package let name: String
+        package let members: [Member]
+        package let quotaBytes: UInt64?
+    }
+
+    package struct Member: Codable, Equatable, Sendable {
+        package let name: String
+        /// The raw value of a `DriveRole`.
+        package let role: UInt8
+    }
+
     package struct InheritedDrive: Codable, Equatable, Sendable {
         package let name: String
         package let owner: String
         package let quotaBytes: UInt64?
     }
 
+    private var owners: [String] { self.people.map(\.name) + (self.teams ?? []).map(\.name) }
+
     /// The names of all drives with their owners, in the order in which they are restored.
     package var drives: [(name: PersonName, owner: PersonName)] {
-        let own = self.people.map { ($0.name, $0.name) }
+        let own = self.owners.map { ($0, $0) }
         return (own + self.inheritedDrives.map { ($0.name, $0.owner) }).compactMap { name, owner in
             guard let name = PersonName(name), let owner = PersonName(owner) else { return nil }
             return (name, owner)
@@ -78,7 +94,7 @@ package struct SavedPeople: Codable, Equatable, Sendable {
         else { throw .malformed }
         guard version <= Self.currentVersion else { throw .newer(version: version) }
         guard let saved = value.decode(as: Self.self),
-            saved.drives.count == saved.people.count + saved.inheritedDrives.count
+            saved.drives.count == saved.owners.count + saved.inheritedDrives.count
         else { throw .malformed }
         self = saved
     }

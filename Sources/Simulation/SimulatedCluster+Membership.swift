@@ -93,10 +93,10 @@ extension SimulatedCluster {
     ///
     /// - Parameter isLost: it may still vote; its machine is gone.
     package func remove(
-        _ node: NodeID, isLost: Bool, by admin: ClusterOperator
+        _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0, by admin: ClusterOperator
     ) async throws(OperatorFault) {
         try await self.operate { () async throws(OperatorFault) in
-            try await admin.remove(node, isLost: isLost)
+            try await admin.remove(node, isLost: isLost, acceptedLoss: acceptedLoss)
         }
     }
 

@@ -12,10 +12,9 @@ struct MembershipCommand {
         holdfast node add     --dir DIR [--zone ZONE] [--host ADDRESS] [--base-port P]
         holdfast node drain   --dir DIR ID [--below-three]
         holdfast node undrain --dir DIR ID
-        holdfast node remove  --dir DIR ID [--lost]
+        holdfast node remove  --dir DIR ID [--lost] [--accept-loss N]
 
-        Changes the nodes of a running cluster. DIR is the directory that holdfast init
-        made. The command updates the list of nodes in DIR/env.
+        Changes the nodes of the running cluster in DIR, and updates DIR/env.
 
         list     shows every node, its state, and the groups in which it votes
         add      makes an identity with a new number, which you copy to the new machine.
@@ -31,12 +30,13 @@ struct MembershipCommand {
           --base-port P    ports P+ID, P+400+ID, P+100+ID and P+200+ID, as with init
                            (the base of the others)
           --below-three    drain though fewer than three nodes remain: no more may fail
-          --lost           remove a node that still votes: its disk is gone for good
+          --lost           remove a node without a drain, because it will never start again
+          --accept-loss N  remove it though it holds the last copy of exactly N chunks
 
         """
     static let verbs = ["list", "add", "drain", "undrain", "remove"]
     static let flags = ["lost", "below-three"]
-    static let values = ["dir", "zone", "host", "base-port"]
+    static let values = ["dir", "zone", "host", "base-port", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
     private static let drainPatience: Duration = .seconds(600)
@@ -54,6 +54,7 @@ struct MembershipCommand {
     private let node: NodeID?
     private let wish: JoiningNode.Wish
     private let isLost: Bool
+    private let acceptedLoss: Int
     private let mayLeaveTwo: Bool
 
     init(_ options: ParsedOptions) throws(CommandFault) {
@@ -68,9 +69,12 @@ struct MembershipCommand {
             self.wish = JoiningNode.Wish(
                 zone: options.value("zone"), host: options.value("host"),
                 basePort: try sources.number("base-port", in: Self.basePortRange))
+            self.acceptedLoss = try sources.number("accept-loss", in: 0...Int.max) ?? 0
         } catch { throw .settings(error) }
         self.isLost = options.isGiven("lost")
-        if self.isLost, verb != .remove { throw .usage("--lost belongs to remove") }
+        for option in ["lost", "accept-loss"] where options.isGiven(option) && verb != .remove {
+            throw .usage("--\(option) belongs to remove")
+        }
         self.mayLeaveTwo = options.isGiven("below-three")
         if self.mayLeaveTwo, verb != .drain { throw .usage("--below-three belongs to drain") }
         let number = options.operands.dropFirst().first
@@ -104,7 +108,7 @@ struct MembershipCommand {
                 try await cluster.undrain(node)
                 Self.say("node \(node) may vote again")
             case (.remove, let node?):
-                try await cluster.remove(node, isLost: self.isLost)
+                try await cluster.remove(node, isLost: self.isLost, acceptedLoss: self.acceptedLoss)
                 Self.say("node \(node) is removed; its certificate is refused from now on")
                 try await self.nameNodes(
                     removed: cluster.removedNodes.union([node]), environment)

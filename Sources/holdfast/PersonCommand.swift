@@ -16,7 +16,7 @@ struct PersonCommand {
             holdfast person promote|demote|disable|enable|invite|reset NAME
             holdfast person allow-buckets|deny-buckets NAME
             holdfast person quota NAME --quota BYTES|none
-            holdfast person remove NAME --heir OTHER|nobody
+            holdfast person remove NAME --heir OTHER | --heir nobody --yes
 
             Manages the people of a running cluster. Each needs --dir DIR, or HOLDFAST_DIR:
             the directory that holdfast init made.
@@ -42,7 +42,7 @@ struct PersonCommand {
             """,
         verbs: PersonCommand.verbs,
         parser: OptionParser(
-            flags: ["administrator", "adopt", "json"],
+            flags: ["administrator", "adopt", "json", "yes"],
             values: ["dir", "password-file", "quota", "heir"],
             operands: 1...2, operandName: PersonCommand.verbs.joined(separator: "|") + " NAME"),
         run: { options, environment async throws(CommandFault) in
@@ -85,7 +85,7 @@ struct PersonCommand {
         for (option, verbs) in [
             ("json", ["list"]), ("administrator", ["add"]), ("adopt", ["add"]),
             ("quota", ["add", "quota"]),
-            ("password-file", ["add", "reset"]), ("heir", ["remove"]),
+            ("password-file", ["add", "reset"]), ("heir", ["remove"]), ("yes", ["remove"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
             throw .usage("--\(option) belongs to person \(verbs.joined(separator: " and "))")
         }
@@ -118,15 +118,26 @@ struct PersonCommand {
             self.verb = .quota(try Self.person(options), bytes: try Self.quota(options))
         case "remove":
             let person = try Self.person(options)
-            guard let heir = options.value("heir") else {
-                throw .usage("person remove needs --heir: who gets the drive, or nobody")
-            }
-            let name = PersonName(heir)
-            guard name != nil || heir == "nobody" else { throw Self.badName }
-            self.verb = .remove(person, heir: heir == "nobody" ? nil : name)
+            let heir = try Self.heir(options, of: "person remove")
+            guard heir.map({ PersonName($0) != nil }) ?? true else { throw Self.badName }
+            self.verb = .remove(person, heir: heir.flatMap { PersonName($0) })
         default:
             throw .usage("person \(name): there are \(Self.verbs.joined(separator: ", "))")
         }
+    }
+
+    /// The new owner of the drives, or `nil` if the user has confirmed that they are deleted.
+    static func heir(_ options: ParsedOptions, of command: String) throws(CommandFault) -> String? {
+        guard let heir = options.value("heir") else {
+            throw .usage("\(command) needs --heir: who gets the drives, or nobody")
+        }
+        guard heir == "nobody" else { return heir }
+        guard options.flag("yes") else {
+            throw .usage(
+                "--heir nobody permanently deletes every drive of \(options.operands[1]), with "
+                    + "its trash and versions; add --yes to confirm")
+        }
+        return nil
     }
 
     /// Nil: no bound.

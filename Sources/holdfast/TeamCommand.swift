@@ -13,7 +13,7 @@ struct TeamCommand {
             holdfast team remove TEAM PERSON
             holdfast team create TEAM [--quota BYTES]
             holdfast team drive TEAM NAME [--quota BYTES]
-            holdfast team delete TEAM --heir NAME|nobody
+            holdfast team delete TEAM --heir NAME | --heir nobody --yes
 
             A team has a drive of its name, which all members see in holdfast ls. Managers
             of the team choose the members. Only administrators create and delete teams.
@@ -31,7 +31,7 @@ struct TeamCommand {
             """,
         verbs: TeamCommand.verbs,
         parser: ClientCommand.parser(
-            flags: ["json"], values: ["role", "quota", "heir"], operands: 1...3,
+            flags: ["json", "yes"], values: ["role", "quota", "heir"], operands: 1...3,
             operandName: TeamCommand.verbs.joined(separator: "|")),
         run: { options, environment async throws(CommandFault) in
             let command = try TeamCommand(options)
@@ -65,7 +65,7 @@ struct TeamCommand {
         }
         for (option, verbs) in [
             ("json", ["list", "members"]), ("role", ["add"]), ("quota", ["create", "drive"]),
-            ("heir", ["delete"]),
+            ("heir", ["delete"]), ("yes", ["delete"]),
         ] where options.isGiven(option) && !verbs.contains(name) {
             throw .usage("--\(option) belongs to team \(verbs.joined(separator: " and "))")
         }
@@ -91,10 +91,7 @@ struct TeamCommand {
         case "drive":
             self.verb = .drive(other, of: team, quotaBytes: try PersonCommand.quota(options))
         case "delete":
-            guard let heir = options.value("heir") else {
-                throw .usage("team delete needs --heir: who gets the drives, or nobody")
-            }
-            self.verb = .delete(team, heir: heir == "nobody" ? nil : heir)
+            self.verb = .delete(team, heir: try PersonCommand.heir(options, of: "team delete"))
         default: self.verb = .list
         }
     }

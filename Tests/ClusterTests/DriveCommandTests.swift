@@ -17,6 +17,20 @@ extension ClusterTests {
             #expect(said == "the commands do with drives what people want\n")
         }
     }
+
+    @Test func `a cluster that the first build wrote opens with its users, files and shares`()
+        throws
+    {
+        let directory = FileManager.default.temporaryDirectory.appending(path: "holdfast-\(UUID())")
+        defer { try? FileManager.default.removeItem(at: directory) }
+        let program = try #require(HoldfastProgram.besideThisOne)
+        let script = try Process.run(
+            URL(filePath: "/usr/bin/env"),
+            arguments: ["python3", clients + "/first_cluster.py", program, directory.path])
+        script.waitUntilExit()
+        #expect(script.terminationStatus == 0)
+    }
+
     @Test func `people and their files move to another cluster as the runbook says`() async throws {
         try await withCluster { fixture in
             let tests = URL(fileURLWithPath: #filePath).deletingLastPathComponent()

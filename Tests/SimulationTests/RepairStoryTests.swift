@@ -282,7 +282,7 @@ extension Stage {
     }
 
     /// Stores objects of two chunks each.
-    fileprivate func putLarge(_ count: Int) async throws -> [ObjectKey: [UInt8]] {
+    func putLarge(_ count: Int) async throws -> [ObjectKey: [UInt8]] {
         var objects: [ObjectKey: [UInt8]] = [:]
         for number in 0..<count {
             let (name, body) = (try key("large-\(number)"), bytes(300_000, UInt64(number)))

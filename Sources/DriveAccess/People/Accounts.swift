@@ -199,14 +199,12 @@ package struct Accounts: Sendable {
             try await self.setRole(
                 nil, of: name, in: membership.team, by: right, deadline: deadline)
         }
-        // Also the drives that the person got from others. Their names were those of people.
         let drives = try await self.drives(of: name, deadline: deadline)
         if let heir {
             try await self.audit(.driveTransferred, name: heir.text, in: drives, deadline: deadline)
         }
         for drive in drives where drive != name.drive {
-            guard let former = PersonName(drive.text) else { continue }
-            let handOver = RemovePerson(former, heir: heir)
+            let handOver = HandOverDrive(drive, from: name, to: heir)
             _ = try await self.decide(handOver, by: right, deadline: deadline)
         }
         let remove = RemovePerson(name, heir: heir)

@@ -10,7 +10,7 @@ enum BackupCommand {
             holdfast backup save --dir DIR --to TARGET
             holdfast backup restore --dir DIR --from TARGET [--merge]
 
-            Copies all people and the files in their drives to the directory TARGET, or from
+            Copies all users, teams and the files in their drives to TARGET, or from
             there into a new cluster. DIR is the directory that holdfast init made. Checks
             every byte. If it was interrupted or something failed, repeat the command.
 

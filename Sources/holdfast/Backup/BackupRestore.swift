@@ -49,7 +49,13 @@ struct BackupRestore {
                 name, ownedBy: owners[name], &record, &totals
             ) { () async throws(CommandFault) in try await self.complete(name, entry) }
         }
-        // Their names must have been people's, so they become people again until the heirs have the drives.
+        for team in saved.teams ?? [] {
+            guard let name = PersonName(team.name), !inTheWay.contains(name) else { continue }
+            try await self.restore(
+                name, isTeam: true, ownedBy: owners[name], &record, &totals
+            ) { () async throws(CommandFault) in try await self.complete(name, team) }
+        }
+        // Each of these belongs to a temporary user of its name until its files are there.
         for drive in saved.inheritedDrives {
             guard let name = PersonName(drive.name), let owner = PersonName(drive.owner),
                 !inTheWay.contains(name)
@@ -63,11 +69,12 @@ struct BackupRestore {
         return try await self.end(saved, record, totals)
     }
 
-    /// Creates a person, unless an earlier run did, and uploads the drive. Calls `complete` when everything is there.
+    /// Creates a user or team, unless an earlier run did, and uploads the drive. Calls `complete` when everything is there.
     ///
     /// - Parameter owner: of the drive; nil if there is none yet.
     private func restore(
-        _ name: PersonName, ownedBy owner: PersonName?, _ record: inout RestoreRecord,
+        _ name: PersonName, isTeam: Bool = false, ownedBy owner: PersonName?,
+        _ record: inout RestoreRecord,
         _ totals: inout BackupWork.Totals, complete: () async throws(CommandFault) -> Void
     ) async throws(CommandFault) {
         guard !record.finished.contains(name) else { return }
@@ -75,7 +82,7 @@ struct BackupRestore {
             // Before the person exists, so that the next run knows whom it may go on with.
             record.begun.insert(name)
             try await record.write(self.work)
-            guard try await self.create(name) else {
+            guard try await self.create(name, isTeam: isTeam) else {
                 record.begun.remove(name)
                 totals.failures += 1
                 return
@@ -127,12 +134,17 @@ struct BackupRestore {
     // MARK: People
 
     /// Returns false if the name can't be given out.
-    private func create(_ name: PersonName) async throws(CommandFault) -> Bool {
+    private func create(_ name: PersonName, isTeam: Bool) async throws(CommandFault) -> Bool {
         do throws(OperatorFault) {
             try await self.work.cluster.withAccounts {
                 (accounts, deadline) async throws(AccountFault) in
-                try await accounts.create(
-                    Accounts.NewPerson(name), by: .ofOperator, deadline: deadline)
+                if isTeam {
+                    try await accounts.createTeam(
+                        name, quotaBytes: nil, by: .ofOperator, deadline: deadline)
+                } else {
+                    try await accounts.create(
+                        Accounts.NewPerson(name), by: .ofOperator, deadline: deadline)
+                }
             }
             return true
         } catch {
@@ -173,6 +185,25 @@ struct BackupRestore {
         } catch { throw .failed("\(error)") }
         let line = PersonCommand.invitation(of: name, secret, at: edges.first ?? "")
         Terminal.write(line, to: .output)
+    }
+
+    private func complete(_ name: PersonName, _ team: SavedPeople.TeamEntry)
+        async throws(CommandFault)
+    {
+        try await self.operate { (accounts, deadline) throws(AccountFault) in
+            try await accounts.setQuota(
+                team.quotaBytes, of: name, by: .ofOperator, deadline: deadline)
+        }
+        for member in team.members {
+            guard let user = PersonName(member.name), let role = DriveRole(rawValue: member.role)
+            else {
+                throw .failed("the backup's list of members of \(name) is damaged")
+            }
+            try await self.operate { (accounts, deadline) throws(AccountFault) in
+                try await accounts.setRole(
+                    role, of: user, in: name, by: .ofOperator, deadline: deadline)
+            }
+        }
     }
 
     private func operate<Value>(

@@ -11,7 +11,7 @@ import time
 import urllib.parse
 
 import files_client
-from files_client import Client, cluster, edges, operate, program, sign_in
+from files_client import Client, cluster, edges, operate, program, sign_in, wait
 
 runbook, directory = sys.argv[3:5]
 root = os.path.dirname(os.path.dirname(runbook))
@@ -69,6 +69,19 @@ ada.send("PUT", "content/ada/large", os.urandom(12_000_000), status=201)
 ada.send("POST", "folders", {"path": "ada/nothing in it"}, status=201)
 bob.send("PUT", "content/bob/inherited", b"of bob", status=201)
 operate("remove", "bob", "--heir", "ada")
+# A team with two drives, and the drive of a deleted team, which passed through a deleted user's hands.
+boss = sign_in("boss", operate("add", "boss", "--administrator"))
+operate("add", "dan")
+for team in ("crew", "gone"):
+    boss.send("POST", "teams", {"name": team, "quota_bytes": 1000}, status=201)
+    boss.send("PUT", f"teams/{team}/members/ada", {"role": "editor"}, status=None)
+boss.send("POST", "teams/crew/drives", {"name": "crew-plans"}, status=201)
+wait("ada is in both teams", lambda: len(ada.send("GET", "teams")["teams"]) == 2 and len(ada.send("GET", "drives")["drives"]) >= 5)
+for drive in ("crew", "crew-plans", "gone"):
+    ada.send("PUT", f"content/{drive}/file", drive.encode(), status=201)
+boss.send("DELETE", "teams/gone?heir=dan", status=204)
+operate("remove", "dan", "--heir", "ada")
+operate("remove", "boss", "--heir", "crew")
 # Edges take bob for the owner of the drive for up to a second.
 time.sleep(1.5)
 cursor = ada.send("GET", f"changes?folder={root_folder}")["cursor"]
@@ -82,6 +95,9 @@ with open(f"{backup}/drives/ada/notes/plan & <more>.txt") as file:
     assert file.read() == "second"
 assert not os.path.exists(f"{backup}/drives/ada/notes/Grüße/empty")
 saved = files_of(ada, root_folder)
+drives = {drive["name"]: (drive["role"], drive["quota_bytes"]) for drive in ada.send("GET", "drives")["drives"]}
+all_drives = {"admin", "eve", "ada", "bob", "boss", "dan", "crew", "crew-plans", "gone"}
+assert set(os.listdir(f"{backup}/drives")) == all_drives == {"admin", "eve", *drives}, drives
 
 # Another cluster, with the same people and files.
 make, restore = commands("Restore")[:2]
@@ -100,6 +116,9 @@ try:
     old = again.send("GET", "files?path=ada/old")["modified_at"]
     assert old.startswith("2001-02-03T04:05:06.789"), old
     assert again.send("GET", "content/bob/inherited") == b"of bob"
+    assert {d["name"]: (d["role"], d["quota_bytes"]) for d in again.send("GET", "drives")["drives"]} == drives
+    for drive in ("crew", "crew-plans", "gone"):
+        assert again.send("GET", f"content/{drive}/file") == drive.encode()
     assert again.send("GET", f"changes?folder={root_folder}&since={urllib.parse.quote(cursor)}")["reset"]
     people = subprocess.run(
         [program, "person", "list", "--dir", restored], capture_output=True, text=True, timeout=60,

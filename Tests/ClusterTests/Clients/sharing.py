@@ -322,7 +322,8 @@ assert "boss" in {grant["username"] for grant in bob.send("GET", "shares/by-me")
 time.sleep(1.1)
 ada.send("GET", "me", status=401)
 boss.send("POST", "people", {"username": "ada"}, status=409)
-operate("remove", "bob", "--heir", "nobody")
+assert "add --yes" in operate("remove", "bob", "--heir", "nobody", fails=True)
+operate("remove", "bob", "--heir", "nobody", "--yes")
 assert not {"ada", "bob"} & {
     person["username"] for person in boss.send("GET", "people")["people"]}
 

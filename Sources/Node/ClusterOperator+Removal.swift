@@ -1,0 +1,87 @@
+import Catalog
+import ClusterClient
+import IORuntime
+import Primitives
+
+extension ClusterOperator {
+    /// How long a node may take to show that it is still running.
+    private static let probeTimeout: Duration = .seconds(3)
+
+    /// Removes a node permanently.
+    ///
+    /// - Parameters:
+    ///   - isLost: Whether the node will never come back. It may then still vote and hold chunks.
+    ///   - acceptedLoss: The exact number of chunks that the operator agrees to lose.
+    /// - Throws: `OperatorFault.refused` if the node is still needed, if a node that is said to be
+    ///   lost responds, or if it holds the last copy of any other number of chunks.
+    package func remove(
+        _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0
+    ) async throws(OperatorFault) {
+        guard let standing = try await self.standings().first(where: { $0.record.id == node })
+        else { throw .noSuchNode(node) }
+        if standing.record.isRemoved { return }
+        if isLost {
+            guard await !self.cluster.responds(node, by: self.environment.now + Self.probeTimeout)
+            else {
+                throw .refused(
+                    "node \(node) is running, so it isn't lost. Check the number, or run "
+                        + "`holdfast node drain` and then remove it without --lost")
+            }
+        } else {
+            try await self.checkIsDrained(standing)
+        }
+        let loss = try await self.countLastCopies(on: node)
+        guard loss == acceptedLoss || loss == 0 else {
+            throw .refused(
+                "node \(node) holds the last copy of \(loss) \(loss == 1 ? "chunk" : "chunks"), "
+                    + "and removing it makes their files unreadable. Start the node and drain it, "
+                    + "or confirm the loss with --accept-loss \(loss)")
+        }
+        try await self.set(.removed, of: standing.record)
+    }
+
+    private func checkIsDrained(_ standing: NodeStanding) async throws(OperatorFault) {
+        let node = standing.record.id
+        let groups = (standing.votesIn + standing.learnsIn).map(\.description)
+        let need =
+            groups.isEmpty
+            ? try await self.copiesNeeded(of: node)
+            : "votes in groups \(groups.joined(separator: ","))"
+        if let need {
+            throw .refused(
+                "node \(node) \(need): `holdfast node drain` first, or --lost if it will never "
+                    + "come back")
+        }
+    }
+
+    /// Counts the chunks in use whose other holders have all been removed.
+    private func countLastCopies(on node: NodeID) async throws(OperatorFault) -> Int {
+        let gone = self.removedNodes.union([node])
+        var count = 0
+        for group in self.cluster.dataGroups {
+            var after: ChunkKey?
+            repeat {
+                let list = ListHoldings(
+                    node: node, after: after, limit: CatalogLimits.chunksPerSweep)
+                let page = try await self.read(HoldingsQuery(list), in: group)
+                for case .present(let row) in try await self.read(
+                    ChunkStatesQuery(page.chunks), in: group)
+                where row.references > 0 && gone.isSuperset(of: row.holders) {
+                    count += 1
+                }
+                after = page.next
+            } while after != nil
+        }
+        return count
+    }
+
+    /// Runs a linearizable query that always has an answer.
+    func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorFault) -> Q.Answer {
+        let result = try await self.ask { () async throws(ClusterFault) in
+            try await self.cluster.query(
+                query, in: group, freshness: .linearizable, deadline: self.deadline)
+        }
+        guard let answer = result.found else { throw .cluster("group \(group) gave no answer") }
+        return answer
+    }
+}

@@ -1,0 +1,47 @@
+import Catalog
+import IORuntime
+import MetaNode
+import Node
+import Primitives
+import SimulatedRuntime
+import Simulation
+import Testing
+
+@Suite struct RemovalGuardTests {
+    @Test
+    func `a node that runs is not lost, and the last copy goes only with the operator's consent`()
+        throws
+    {
+        var settings = SimulatedClusterSettings()
+        // Repair is too slow to help.
+        settings.placement.chunksPerCommand = 1
+        settings.placement.period = .seconds(600)
+        settings.placement.repairPause = .seconds(600)
+        settings.placement.busyPause = .seconds(600)
+        try Stage(seed: 77, settings).tell(within: .seconds(900)) { stage in
+            let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
+            func refusal(_ node: UInt32, accepting loss: Int = 0) async -> String {
+                do throws(OperatorFault) {
+                    try await cluster.remove(
+                        NodeID(node), isLost: true, acceptedLoss: loss, by: admin)
+                    return "removed"
+                } catch { return "\(error)" }
+            }
+            _ = try await stage.putLarge(20)
+            for node: UInt32 in [5, 3] {
+                #expect(await refusal(node).hasPrefix("node \(node) is running"))
+                cluster.lose(
+                    try #require(cluster.machines.first { cluster.nodeID(of: $0) == NodeID(node) }))
+                #expect(await refusal(node) == "removed")
+                try await stage.simulator.loop.sleep(for: .seconds(10))
+            }
+
+            cluster.lose(stage[0])
+            let message = await refusal(1)
+            try #require(message.hasPrefix("node 1 holds the last copy of "), "\(message)")
+            let loss = try #require(message.split(separator: " ").last.flatMap { Int($0) })
+            #expect(await refusal(1, accepting: loss + 1) == message)
+            #expect(await refusal(1, accepting: loss) == "removed")
+        }
+    }
+}
