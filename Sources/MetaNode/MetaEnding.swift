@@ -51,7 +51,7 @@ struct MetaEnding: Sendable {
                 status: MetaSettings.diskFullStatus,
                 reason: "\(place) could not be written: \(fault); nothing acknowledged is lost: "
                     + "make room, then start the node again")
-        case .device, .corrupt, .misuse:
+        case .device, .corrupt, .misuse, .aborted:
             Self(
                 status: MetaSettings.logFailureStatus,
                 reason: "\(place) could not be written: \(fault); what the disk holds is unknown: "

@@ -176,6 +176,8 @@ package enum StoreFault: Error, Equatable, Sendable {
     /// The store was used after `close`, with a family or durability it was not opened with, or
     /// with a key over `WriteBatch.maximumKeyBytes`.
     case misuse(String)
+    /// A `MeteredReader` has spent its budget. A store itself never throws this.
+    case aborted
 }
 
 /// How a store is opened.

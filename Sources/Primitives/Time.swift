@@ -30,14 +30,16 @@ public struct Timestamp: Hashable, Comparable, Sendable {
     public let milliseconds: Int64
     public init(milliseconds: Int64) { self.milliseconds = milliseconds }
     public var seconds: Int64 {
-        self.milliseconds >= 0 ? self.milliseconds / 1000 : (self.milliseconds - 999) / 1000
+        self.milliseconds >= 0 ? self.milliseconds / 1000 : (self.milliseconds + 1) / 1000 - 1
     }
     public static func < (a: Self, b: Self) -> Bool { a.milliseconds < b.milliseconds }
     public static func + (time: Self, span: Duration) -> Self {
-        Self(milliseconds: time.milliseconds + span.wholeNanoseconds / 1_000_000)
+        let step = span.wholeNanoseconds / 1_000_000
+        let (sum, isOver) = time.milliseconds.addingReportingOverflow(step)
+        return Self(milliseconds: !isOver ? sum : step > 0 ? .max : .min)
     }
     public static func - (later: Self, earlier: Self) -> Duration {
-        .milliseconds(later.milliseconds - earlier.milliseconds)
+        .milliseconds(later.milliseconds) - .milliseconds(earlier.milliseconds)
     }
 }
 

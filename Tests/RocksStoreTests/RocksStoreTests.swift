@@ -125,6 +125,7 @@ import Testing
             case .corrupt(let said): ("corrupt", said)
             case .full(let said): ("full", said)
             case .misuse(let said): ("misuse", said)
+            case .aborted: ("aborted", "")
             }
         #expect(seen == (kind, words))
     }

@@ -1,3 +1,4 @@
+internal import OrderedStorage
 internal import Primitives
 
 /// Folders of one drive as the commands of an entry have left them.
@@ -18,10 +19,31 @@ final class ChangedFolders {
     /// same.
     private var changed: [[UInt8]] = []
 
-    func folder(at key: [UInt8]) -> Item? { self.folders[key]?.now }
+    private var keys: [ItemNumber: [UInt8]] = [:]
+    private let meter: MeteredReader
+
+    init(countingAgainst meter: MeteredReader) { self.meter = meter }
+
+    /// A cached folder, which costs as much of the budget as its row.
+    func folder(at key: [UInt8]) throws(StoreFault) -> Item? {
+        guard let folder = self.folders[key] else { return nil }
+        try self.meter.countRow()
+        return folder.now
+    }
+
+    /// A cached folder that isn't deleted. It costs two rows, like the lookup that it replaces.
+    func presentFolder(_ number: ItemNumber) throws(StoreFault) -> Item? {
+        guard let key = self.keys[number], let folder = self.folders[key]?.now,
+            folder.number == number, folder.isPresent
+        else { return nil }
+        self.meter.remainingRows -= 1
+        try self.meter.countRow()
+        return folder
+    }
 
     /// Notes a folder as its row has it.
     func remember(_ folder: Item, at key: [UInt8]) {
+        self.keys[folder.number] = key
         self.folders[key] = Folder(written: folder, now: folder)
     }
 
@@ -29,6 +51,7 @@ final class ChangedFolders {
     func change(_ folder: Item, from before: Item, at key: [UInt8]) {
         var known = self.folders[key] ?? Folder(written: before, now: before)
         if !known.isChanged { self.changed.append(key) }
+        self.meter.remainingRows -= 1
         known.now = folder
         known.isChanged = true
         self.folders[key] = known

@@ -73,14 +73,10 @@ package struct CopyFile: DriveCommand {
         if let present = target.item {
             if !target.isPresent { return .noSuchItem }
             if present.isFolder { return .nameTaken }
-        } else {
-            guard target.hasRoom, target.missing.count == 1 || self.missingFolders != .refused
-            else {
-                return target.folders.last?.isFolder ?? true ? .noSuchItem : .wrongKind
-            }
-            guard target.folders.count + target.missing.count - 1 <= CatalogLimits.itemDepth else {
-                return .tooDeep
-            }
+        } else if let refusal = target.refusalToCreate(
+            makesFolders: self.missingFolders != .refused)
+        {
+            return refusal
         }
         return try tree.refusal(ofSize: size, at: target)
     }

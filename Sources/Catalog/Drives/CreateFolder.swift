@@ -39,13 +39,11 @@ package struct CreateFolder: DriveCommand {
                 ? try tree.changed(item, in: found.folders, for: self.subject, as: nil)
                 : .driveRefused(.nameTaken)
         }
-        guard found.hasRoom, found.missing.count == 1 || self.makesFolders else {
-            return .driveRefused(found.folders.last?.isFolder ?? true ? .noSuchItem : .wrongKind)
+        if let refusal = found.refusalToCreate(makesFolders: self.makesFolders) {
+            return .driveRefused(refusal)
         }
-        guard found.folders.count + found.missing.count <= CatalogLimits.itemDepth else {
-            return .driveRefused(.tooDeep)
-        }
-        let folders = tree.createFolders(found.missing, in: found.folders, by: self.subject.person)
+        let folders = try tree.createFolders(
+            found.missing, in: found.folders, by: self.subject.person)
         guard let item = folders.last else { brokenInvariant("a folder was made") }
         return try tree.changed(item, in: folders.dropLast(), for: self.subject, as: .created)
     }

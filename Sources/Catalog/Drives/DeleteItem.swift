@@ -45,11 +45,14 @@ package struct DeleteItem: DriveCommand {
         }
         var (top, folders) = (item, found.folders)
         while self.takesFolders, let folder = folders.last, folder.isOnlyFor(top) {
-            if entry.rules.keepsSharedFolders, try tree.isShared([folder], beyond: []) { break }
+            if try tree.isShared([folder], beyond: []) { break }
+            if try tree.refusal(toTake: folder, from: folders.dropLast(), by: self.subject) != nil {
+                break
+            }
             top = folder
             folders.removeLast()
         }
-        let deleted = tree.delete(top, in: folders, by: self.subject.person)
+        let deleted = try tree.delete(top, in: folders, by: self.subject.person)
         return try tree.changed(deleted, in: folders, for: self.subject, as: .deleted)
     }
 }
@@ -96,12 +99,13 @@ extension DriveTree {
 
     /// Moves an item to the trash of its folder.
     @discardableResult
-    func delete(_ item: Item, in folders: [Item], by person: PersonName) -> Item {
+    func delete(_ item: Item, in folders: [Item], by person: PersonName) throws(StoreFault) -> Item
+    {
         self.takeOut(item, of: folders)
         var deleted = item
         deleted.state = .deleted(at: self.entry.now, by: person)
         deleted.note(self.entry.version)
-        self.write(deleted, from: item)
+        try self.write(deleted, from: item)
         self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))
         return deleted
     }

@@ -48,7 +48,7 @@ package struct DescribeFile: DriveCommand {
             as: file.head.version, at: file.head.modified, self.attributes)
         changed.content = .file(StoredFile(head: head, details: details))
         changed.change(by: self.subject.person, entry)
-        tree.write(changed, from: item)
+        try tree.write(changed, from: item)
         let folders = tree.mark(found.folders, FolderDifference())
         return try tree.changed(changed, in: folders, for: self.subject, as: .changed)
     }

@@ -1,8 +1,20 @@
 package import Primitives
 internal import Wire
 
+/// A command that writes items for a user. `WriteRules` checks each write against the user's rights.
+protocol UserCommand: Command {
+    var subject: Subject { get }
+
+    /// The outcome of the command if it is rolled back for this reason.
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome
+}
+
 /// A command that changes the tree of a drive.
-protocol DriveCommand: Command where Outcome == DriveOutcome {}
+protocol DriveCommand: UserCommand where Outcome == DriveOutcome {}
+
+extension DriveCommand {
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+}
 
 /// What a command on a drive came to.
 package enum DriveOutcome: CommandOutcome {

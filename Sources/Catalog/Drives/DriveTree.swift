@@ -14,7 +14,8 @@ final class DriveTree {
     private var isDriveChanged = false
     /// Whether any item, or a right to one, has changed.
     private var isChanged = false
-    private let folders = ChangedFolders()
+    private let folders: ChangedFolders
+    private let grants: GrantCache
 
     /// Nil where there is no such drive. Commands get trees from `OpenEntry.tree`.
     init?(_ entry: OpenEntry, _ name: BucketName) throws(StoreFault) {
@@ -25,6 +26,8 @@ final class DriveTree {
         self.name = name
         self.owner = bucket.owner
         self.drive = drive
+        self.folders = ChangedFolders(countingAgainst: entry.meter)
+        self.grants = GrantCache(entry)
     }
 
     /// Makes the bucket of a drive, its row and its root. The name must be free.
@@ -47,7 +50,7 @@ final class DriveTree {
                 .folder(FolderSums())))
     }
 
-    var view: DriveView { DriveView(self.entry.view, self.name, self.folders) }
+    var view: DriveView { DriveView(self.entry.view, self.name, self.folders, self.grants) }
 
     // MARK: Rights
 
@@ -90,6 +93,7 @@ final class DriveTree {
             name: self.title(of: item),
             isFolder: item.isFolder, sharedBy: person, change: self.entry.version)
         self.isChanged = true
+        self.grants.forget(item.number)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.shareNotice(notice), notice.encoded)
     }
 
@@ -134,8 +138,23 @@ final class DriveTree {
         for folder in self.folders.takeChanged() { self.writeRows(folder.now, folder.written) }
     }
 
-    /// Writes an item's row, and what follows from it.
-    func write(_ item: Item, from before: Item? = nil) {
+    /// Writes an item's row and its index entries.
+    ///
+    /// - Throws: `StoreFault.aborted`, which rolls the command back, if the write breaks `WriteRules`.
+    func write(_ item: Item, from before: Item? = nil) throws(StoreFault) {
+        if let violation = try WriteRules(tree: self).violation(writing: item, over: before) {
+            throw self.abort(violation)
+        }
+        self.replace(before, with: item)
+    }
+
+    /// Rolls the current command back, and returns the error to throw.
+    func abort(_ reason: DriveRefusal) -> StoreFault {
+        let outcome = (self.entry.command as? any UserCommand)?.outcome(refusedFor: reason)
+        return self.entry.abort(with: outcome.map { CommandResult($0) } ?? .refused(.invalidRow))
+    }
+
+    private func replace(_ before: Item?, with item: Item) {
         let written = before.map {
             self.folders.forget(at: CatalogKeys.item($0.place, in: self.name)) ?? $0
         }
@@ -197,7 +216,7 @@ final class DriveTree {
             sums.add(difference)
             var folder = before
             folder.content = .folder(sums)
-            folder.note(below: self.entry.version, isListed: !self.entry.rules.listsFoldersSeldom)
+            folder.note(below: self.entry.version)
             let key = CatalogKeys.item(folder.place, in: self.name)
             self.folders.change(folder, from: before, at: key)
             marked.append(folder)
@@ -218,13 +237,13 @@ final class DriveTree {
     func create(
         _ name: ItemName, in folders: [Item], by person: PersonName, _ content: Item.Content,
         number: ItemNumber? = nil
-    ) -> (item: Item, folders: [Item]) {
+    ) throws(StoreFault) -> (item: Item, folders: [Item]) {
         guard let folder = folders.last else { brokenInvariant("every new item has a folder") }
         let number = number ?? self.takeNumber()
         let item = Item(
             number, in: folder.number, name, at: self.entry.now, by: person, self.entry.version,
             content)
-        self.write(item)
+        try self.write(item)
         return (item, self.mark(folders, FolderDifference(of: item, isAdded: true)))
     }
 
@@ -234,10 +253,10 @@ final class DriveTree {
     func createFolders(
         _ names: some Sequence<ItemName>, in folders: [Item], by person: PersonName,
         isForPath: Bool = false
-    ) -> [Item] {
+    ) throws(StoreFault) -> [Item] {
         var folders = folders
         for name in names {
-            let made = self.create(
+            let made = try self.create(
                 name, in: folders, by: person, .folder(FolderSums(isForPath: isForPath)))
             folders = made.folders + [made.item]
         }
@@ -353,7 +372,7 @@ final class DriveTree {
         }
         var purged = item
         purged.state = .purged(at: self.entry.now)
-        self.write(purged, from: item)
+        self.replace(item, with: purged)
         return purged
     }
 
@@ -363,14 +382,14 @@ final class DriveTree {
         let versions = view.scan(
             rows, KeyRange(prefix: CatalogKeys.fileVersions(of: item.number, in: self.name)))
         while let row = try versions.next() {
-            guard left > 0 else { return false }
+            guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.delete(CatalogView.decode(row.value, of: rows, row.key), row.key)
         }
         let grants = view.scan(
             rows, KeyRange(prefix: CatalogKeys.grants(on: item.number, in: self.name)))
         while let row = try grants.next() {
-            guard left > 0 else { return false }
+            guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             self.entry.delete(rows, row.key)
             let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
@@ -381,7 +400,7 @@ final class DriveTree {
             self.tell(recipient, of: nil, on: item, by: grant.grantedBy)
         }
         for link in try view.links(to: DriveItem(item.number, in: self.name)) {
-            guard left > 0 else { return false }
+            guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.entry.slotRows.set(
                 DriveLinkRows.self, CatalogKeys.driveLink(link.token, in: self.name.slot), to: nil)
@@ -393,7 +412,7 @@ final class DriveTree {
         let items = view.scan(
             rows, KeyRange(prefix: CatalogKeys.items(of: item.number, in: self.name)))
         while let row = try items.next() {
-            guard left > 0 else { return false }
+            guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             // It goes by itself: a folder may have more below it than one command can delete.
             self.markPurged(try CatalogView.decode(row.value, of: rows, row.key))
@@ -401,7 +420,7 @@ final class DriveTree {
         let departures = view.scan(
             rows, KeyRange(prefix: CatalogKeys.departures(from: item.number, self.name)))
         while let row = try departures.next() {
-            guard left > 0 else { return false }
+            guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
             try self.entry.slotRows.set(DepartureRows.self, row.key, to: nil)
         }

@@ -7,8 +7,13 @@ package struct DriveView {
     let name: BucketName
     /// Folders that have changed and whose rows are not written yet.
     private let folders: ChangedFolders?
+    private let grants: GrantCache?
 
-    init(_ view: CatalogView, _ name: BucketName, _ folders: ChangedFolders? = nil) {
+    init(
+        _ view: CatalogView, _ name: BucketName, _ folders: ChangedFolders? = nil,
+        _ grants: GrantCache? = nil
+    ) {
+        self.grants = grants
         self.view = view
         self.name = name
         self.folders = folders
@@ -60,10 +65,7 @@ package struct DriveView {
         let recipients = [subject.person] + subject.teams.map(\.team)
         for item in items {
             if let moved = item.shared { rights?.narrow(to: moved) }
-            for recipient in recipients {
-                let key = CatalogKeys.grant(on: item.number, to: recipient, in: self.name)
-                guard let grant = try self.view.row(CatalogFamilies.rows, key, as: Grant.self)
-                else { continue }
+            for grant in try self.grants(on: item.number, to: recipients) {
                 if rights == nil {
                     rights = ItemAccess(grant, on: item.number, ownedBy: owner)
                 } else {
@@ -72,6 +74,21 @@ package struct DriveView {
             }
         }
         return rights
+    }
+
+    private func grants(
+        on item: ItemNumber, to recipients: [PersonName]
+    ) throws(StoreFault) -> [Grant] {
+        if let known = try self.grants?.grants(on: item, to: recipients) { return known }
+        var grants: [Grant] = []
+        for recipient in recipients {
+            let key = CatalogKeys.grant(on: item, to: recipient, in: self.name)
+            if let grant: Grant = try self.view.row(CatalogFamilies.rows, key) {
+                grants.append(grant)
+            }
+        }
+        self.grants?.remember(grants, on: item)
+        return grants
     }
 
     /// The strongest roles that somebody was given on these items themselves, as far as their scope allows it. Items that
@@ -126,6 +143,7 @@ package struct DriveView {
     func item(_ number: ItemNumber) throws(StoreFault) -> Item? {
         // The root never moves, so it needs no row that says where it is.
         if number == .root { return try self.item(at: .child(of: .none, key: [])) }
+        if let folder = try self.folders?.presentFolder(number) { return folder }
         let key = CatalogKeys.itemPlace(number, in: self.name)
         guard let place = try self.view.row(CatalogFamilies.rows, key, as: ItemPlace.self) else {
             return nil
@@ -139,7 +157,7 @@ package struct DriveView {
 
     func item(at place: ItemPlace) throws(StoreFault) -> Item? {
         let key = CatalogKeys.item(place, in: self.name)
-        if let folder = self.folders?.folder(at: key) { return folder }
+        if let folder = try self.folders?.folder(at: key) { return folder }
         let item = try self.view.row(CatalogFamilies.rows, key, as: Item.self)
         if let item, item.isFolder { self.folders?.remember(item, at: key) }
         return item
@@ -214,9 +232,14 @@ struct FoundPath {
         }
     }
 
-    /// Whether an item can be made with the missing names.
-    var hasRoom: Bool {
-        self.item == nil && !self.missing.isEmpty && self.folders.last?.isFolder ?? false
-            && self.isPresent
+    /// Returns why the missing names can't be created, or `nil` if they can.
+    ///
+    /// - Parameter makesFolders: Whether all names but the last may be created as folders.
+    func refusalToCreate(makesFolders: Bool) -> DriveRefusal? {
+        guard let folder = self.folders.last else { return .noSuchItem }
+        guard folder.isFolder else { return .wrongKind }
+        guard self.isPresent, self.missing.count == 1 || makesFolders else { return .noSuchItem }
+        return self.folders.count + self.missing.count - 1 > CatalogLimits.itemDepth
+            ? .tooDeep : nil
     }
 }

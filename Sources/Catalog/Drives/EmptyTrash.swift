@@ -32,13 +32,17 @@ package struct EmptyTrash: Command {
             let access = try tree.access(of: self.subject, to: [root])
         else { return .noSuchBucket }
         guard access.role >= .manager else { return .forbidden }
-        // The query reads rows.
-        tree.writeFolders()
-        let page = try TrashQuery(
-            of: self.drive, for: self.subject, limit: CatalogLimits.itemsPurgedPerCommand
-        ).answer(from: entry.view).found
-        for place in page?.items ?? [] { tree.markPurged(place.item) }
-        guard page?.next == nil else { return .trashLeft }
+        let prefix = CatalogKeys.trash(of: self.drive)
+        let cursor = entry.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        while let row = try cursor.next() {
+            guard entry.hasSpareRows else { return .trashLeft }
+            guard let item = try tree.view.item(ItemNumber(atEndOf: row.key)),
+                case .deleted(let time, _) = item.state
+            else { continue }
+            // The latest deletion comes first. What was deleted before the user had access stays.
+            guard access.reaches(back: time) else { break }
+            tree.markPurged(item)
+        }
         try entry.audit(.deletedForGood, by: self.subject, name: "trash", in: self.drive)
         return .trashEmptied
     }

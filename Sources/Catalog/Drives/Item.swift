@@ -63,11 +63,9 @@ package struct Item: Equatable, Sendable {
     }
 
     /// Notes a change of something below the folder.
-    ///
-    /// - Parameter isListed: whether the folder above lists it by this change in any case.
-    mutating func note(below change: VersionID, isListed: Bool) {
+    mutating func note(below change: VersionID) {
         self.change = change
-        if isListed || change.entry > self.listedChange.entry + CatalogLimits.changeDelay {
+        if change.entry > self.listedChange.entry + CatalogLimits.changeDelay {
             self.listedChange = change
         }
     }

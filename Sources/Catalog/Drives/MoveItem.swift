@@ -68,15 +68,8 @@ package struct MoveItem: DriveCommand {
             // The same name in other letters is the only thing that such a move can change.
             if !isSame, !self.replaces || present.isFolder || item.isFolder { return .nameTaken }
             if isSame, name == item.name { return nil }
-        } else {
-            guard target.hasRoom else {
-                return target.folders.last?.isFolder ?? true ? .noSuchItem : .wrongKind
-            }
-            if target.missing.count > 1, !self.makesFolders { return .noSuchItem }
-        }
-        let newFolders = max(target.missing.count - 1, 0)
-        guard target.folders.count + newFolders + item.height <= CatalogLimits.itemDepth else {
-            return .tooDeep
+        } else if let refusal = target.refusalToCreate(makesFolders: self.makesFolders) {
+            return refusal
         }
         // What comes back from the trash counts again.
         if !source.isPresent, let root = target.folders.first,
@@ -92,14 +85,14 @@ package struct MoveItem: DriveCommand {
     ) throws(StoreFault) -> DriveOutcome {
         guard let name = self.target.names.last else { brokenInvariant("refused before") }
         if let replaced = target.item, replaced.number != item.number {
-            tree.delete(replaced, in: target.folders, by: self.subject.person)
+            try tree.delete(replaced, in: target.folders, by: self.subject.person)
         }
         // Each change writes the folders above it, so they are read again.
         tree.takeOut(item, of: try tree.view.find(self.source).folders)
         let above = try tree.view.find(
             ItemPath(from: target.folders[target.folders.count - 1].number))
         guard let folder = above.item else { brokenInvariant("the folder was found before") }
-        let folders = tree.createFolders(
+        let folders = try tree.createFolders(
             target.missing.dropLast(), in: above.folders + [folder], by: self.subject.person)
         var moved = item
         moved.folder = folders[folders.count - 1].number
@@ -113,7 +106,7 @@ package struct MoveItem: DriveCommand {
             moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
         moved.change(by: self.subject.person, tree.entry)
-        tree.write(moved, from: item)
+        try tree.write(moved, from: item)
         let marked = tree.mark(folders, FolderDifference(of: moved, isAdded: true))
         return try tree.changed(moved, in: marked, for: self.subject, as: .moved)
     }

@@ -68,7 +68,10 @@ package struct PutFile: DriveCommand {
             try entry.manifests.add(content, as: manifest, in: self.drive)
         case .upload(let id, let revision, let parts, let leftOut):
             let name = UploadName(bucket: self.drive, id: id)
-            guard try entry.view.progress(of: name)?.revision == revision else {
+            // An announced upload has a plan and an owner, which only `CompleteFileUpload` checks.
+            guard try entry.view.progress(of: name)?.revision == revision,
+                try entry.view.fileUpload(name) == nil
+            else {
                 return .driveRefused(.noSuchUpload)
             }
             manifest = id.manifest
@@ -106,12 +109,7 @@ package struct PutFile: DriveCommand {
         if let item = found.item {
             return !found.isPresent ? .noSuchItem : item.isFolder ? .wrongKind : nil
         }
-        guard found.hasRoom else {
-            return found.folders.last?.isFolder ?? true ? .noSuchItem : .wrongKind
-        }
-        if found.missing.count > 1, self.missingFolders == .refused { return .noSuchItem }
-        return found.folders.count + found.missing.count - 1 > CatalogLimits.itemDepth
-            ? .tooDeep : nil
+        return found.refusalToCreate(makesFolders: self.missingFolders != .refused)
     }
 }
 
@@ -202,17 +200,17 @@ extension DriveTree {
             var item = before
             item.content = .file(file)
             item.change(by: subject.person, self.entry)
-            self.write(item, from: before)
+            try self.write(item, from: before)
             self.mark(found.folders, FolderDifference(from: before.bytes, to: item.bytes))
             return try self.changed(item, in: found.folders, for: subject, as: .changed)
         }
         guard let name = found.missing.last else {
             brokenInvariant("a path without an item lacks a name")
         }
-        let folders = self.createFolders(
+        let folders = try self.createFolders(
             found.missing.dropLast(), in: found.folders, by: subject.person,
             isForPath: missingFolders == .madeForPath)
-        let made = self.create(
+        let made = try self.create(
             name, in: folders, by: subject.person, .file(file), number: number)
         return try self.changed(made.item, in: made.folders, for: subject, as: .created)
     }

@@ -5,7 +5,7 @@ internal import Wire
 /// Stores many small files of a drive. Each is stored or refused by itself, as if by a `PutFile` of its own.
 ///
 /// One command for many files leaves one result in the session, and one entry in the audit log for each folder.
-package struct PutFiles: Command {
+package struct PutFiles: UserCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
 
@@ -49,9 +49,13 @@ package struct PutFiles: Command {
 
     package var slot: Slot? { self.drive.slot }
 
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome {
+        Outcome(files: self.files.map { _ in .refused(reason) })
+    }
+
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
         guard entry.hasVersions(for: self.files.count) else {
-            return Outcome(files: self.files.map { _ in .refused(.limitReached) })
+            return self.outcome(refusedFor: .limitReached)
         }
         // The entries for the audit log are written below.
         var subject = self.subject

@@ -41,7 +41,7 @@ package struct SetProperties: DriveCommand {
         var changed = item
         changed.properties = self.properties
         changed.change(by: self.subject.person, entry)
-        tree.write(changed, from: item)
+        try tree.write(changed, from: item)
         let folders = tree.mark(found.folders, FolderDifference())
         return try tree.changed(changed, in: folders, for: self.subject, as: .changed)
     }

@@ -8,8 +8,8 @@ extension DriveTree {
     func freePlace(
         for path: ItemPath, _ found: FoundPath, makesFolders: Bool, sentBy subject: Subject
     ) throws(StoreFault) -> FoundPath? {
-        let isDeep = makesFolders && self.entry.rules.uploadersMakeFolders
-        guard path.names.count == 1 || isDeep && path.names.count > 1, let name = path.names.last,
+        guard path.names.count == 1 || makesFolders && path.names.count > 1,
+            let name = path.names.last,
             let start = found.folders.lastIndex(where: { $0.number == path.start }),
             found.folders[start].isFolder, found.folders.allSatisfy(\.isPresent),
             try self.isUploader(subject, in: found.folders)
@@ -30,17 +30,21 @@ extension DriveTree {
         while let name = missing.first, let folder = folders.last,
             let item = try self.view.item(at: .child(of: folder.number, key: name.key))
         {
-            if missing.count == 1 {
+            missing.removeFirst()
+            guard !missing.isEmpty else {
                 return try self.place(
                     beside: FoundPath(folders: folders, item: item, missing: []), name)
             }
-            missing.removeFirst()
-            if item.isFolder {
-                folders.append(item)
-            } else {
-                // All files of the folder must come to the same other name.
-                missing = [name.numbered(item.number)] + missing
+            // If a file has the folder's name, all files for that folder must get the same other one.
+            let (other, next) =
+                item.isFolder
+                ? (name, item)
+                : try self.otherName(for: name, first: item.number, in: folder, acceptsFolder: true)
+            guard let next else {
+                missing = [other] + missing
+                break
             }
+            folders.append(next)
         }
         return folders.count + missing.count - 1 > CatalogLimits.itemDepth
             ? nil : FoundPath(folders: folders, item: nil, missing: missing)
@@ -56,24 +60,37 @@ extension DriveTree {
     /// but some may view it as well.
     func isUploader(_ subject: Subject, in folders: [Item]) throws(StoreFault) -> Bool {
         guard let rights = try self.rights(of: subject, to: folders) else { return false }
-        return rights.mayAdd
-            && rights.role < (self.entry.rules.viewersMayUpload ? .editor : .viewer)
+        return rights.mayAdd && rights.role < .editor
     }
 
     /// A free place in the same folder, for a file whose name was taken meanwhile.
     func place(beside found: FoundPath, _ name: ItemName) throws(StoreFault) -> FoundPath {
         guard let folder = found.folders.last else { brokenInvariant("a name is in a folder") }
-        var free = name.numbered(self.drive.nextItem)
-        // Somebody may have chosen such a name.
-        while try self.view.item(at: .child(of: folder.number, key: free.key)) != nil {
-            free = free.numbered(self.drive.nextItem)
+        let free = try self.otherName(for: name, first: self.drive.nextItem, in: folder)
+        return FoundPath(folders: found.folders, item: nil, missing: [free.name])
+    }
+
+    private static let maxNameAttempts: UInt64 = 8
+
+    /// Finds a numbered form of a name that is free, or that an acceptable folder has.
+    ///
+    /// Somebody may have taken the form with the first number on purpose. The others come from the
+    /// command's position in the log, which changes with every attempt.
+    private func otherName(
+        for name: ItemName, first: ItemNumber, in folder: Item, acceptsFolder: Bool = false
+    ) throws(StoreFault) -> (name: ItemName, folder: Item?) {
+        for attempt in 0..<Self.maxNameAttempts {
+            let later = ItemNumber(rawValue: self.entry.version.rawValue &+ attempt)
+            let other = name.numbered(attempt == 0 ? first : later)
+            let item = try self.view.item(at: .child(of: folder.number, key: other.key))
+            if item.map({ acceptsFolder && $0.isFolder }) ?? true { return (other, item) }
         }
-        return FoundPath(folders: found.folders, item: nil, missing: [free])
+        throw self.abort(.nameTaken)
     }
 }
 
 extension ItemName {
-    /// The same name with a number behind it, such as `plan (1k9x).pdf`. No other item has this number.
+    /// The same name with a number behind it, such as `plan (1k9x).pdf`.
     ///
     /// Only ASCII is added, so that the key needs no table of Unicode: all replicas must make the same one.
     func numbered(_ number: ItemNumber) -> ItemName {

@@ -34,30 +34,40 @@ package struct Catalog: Sendable {
         return try self.apply(entry, at: index, term: term, reading: reader)
     }
 
-    /// Begins to apply an entry.
-    private func application(
+    private func position(
         at index: LogIndex, term: Term, time: Timestamp, reading reader: any OrderedReader
-    ) throws(StoreFault) -> OpenEntry {
+    ) throws(StoreFault) -> AppliedPosition {
         let before = try CatalogView(reader).applied() ?? .start
         invariant(index > before.index, "entry \(index) is applied after \(before.index)")
 
         // The time never decreases, even if the clock of a new leader is behind that of the
         // previous one.
-        let now = AppliedPosition(
+        return AppliedPosition(
             index: index, term: term, time: max(before.time, time), digest: before.digest)
-        return OpenEntry(group: self.group, position: now, over: reader)
     }
 
+    /// Applies the commands of an entry in order. A command that aborts leaves only its result.
+    ///
+    /// To roll a command back, this discards the whole `OpenEntry`, with every row that it has
+    /// cached, and applies the commands since the last savepoint to a new one. A savepoint follows
+    /// each rollback, so no command runs more than twice.
     package func apply(
         _ entry: CatalogEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreFault) -> Applied {
-        let application = try self.application(
+        let position = try self.position(
             at: index, term: term, time: entry.timestamp, reading: reader)
-        application.rules = entry.rules
-        var results: [CommandResult] = []
-        results.reserveCapacity(entry.commands.count)
-        for command in entry.commands { results.append(try application.perform(command)) }
-        return try application.finish(results: results)
+        var savepoint = OpenEntry.Savepoint(over: reader)
+        while true {
+            let attempt = OpenEntry(group: self.group, position: position, from: savepoint)
+            guard let abort = try attempt.performRemaining(entry.commands[...]) else {
+                return try attempt.finish()
+            }
+            let replay = OpenEntry(group: self.group, position: position, from: savepoint)
+            let other = try replay.performRemaining(entry.commands[..<abort.index])
+            invariant(other == nil, "commands that succeeded on this state succeed again")
+            try replay.perform(entry.commands[abort.index], rejectedWith: abort.result)
+            savepoint = try replay.save()
+        }
     }
 
     /// Stores a configuration of the group, as Raft encoded it. The configuration is in force from
@@ -65,10 +75,11 @@ package struct Catalog: Sendable {
     package func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
     ) throws(StoreFault) -> Applied {
-        let application = try self.application(
+        let position = try self.position(
             at: index, term: term, time: .init(milliseconds: 0), reading: reader)
-        application.put(CatalogFamilies.rows, CatalogKeys.configuration, configuration)
-        return try application.finish(results: [])
+        let entry = OpenEntry(group: self.group, position: position, from: .init(over: reader))
+        entry.put(CatalogFamilies.rows, CatalogKeys.configuration, configuration)
+        return try entry.finish()
     }
 
     /// Moves the applied position over an entry that holds no commands.

@@ -10,16 +10,12 @@ package struct CatalogEntry: Equatable, Sendable {
     /// that is later.
     package let timestamp: Timestamp
     package let commands: [CatalogCommand]
-    let rules: EntryRules
+
+    private static let formatVersion: UInt8 = 4
 
     package init(timestamp: Timestamp, commands: [CatalogCommand]) {
-        self.init(timestamp: timestamp, commands: commands, rules: .current)
-    }
-
-    private init(timestamp: Timestamp, commands: [CatalogCommand], rules: EntryRules) {
         self.timestamp = timestamp
         self.commands = commands
-        self.rules = rules
     }
 
     /// The payload for commands that are already encoded. With it a leader batches the commands of
@@ -32,28 +28,9 @@ package struct CatalogEntry: Equatable, Sendable {
     }
 
     private static func writeHead(timestamp: Timestamp, into writer: inout ByteWriter) {
-        writer.write(EntryRules.current.version)
+        writer.write(Self.formatVersion)
         writer.write(timestamp)
     }
-}
-
-/// What commands do in another way in entries of older releases, which must lead to the state that they always led to.
-struct EntryRules: Equatable, Sendable {
-    static let current = EntryRules(version: 4)
-
-    /// Of the entry's format. All versions have the same fields.
-    let version: UInt8
-
-    /// See `DriveTree.mark`.
-    var listsFoldersSeldom: Bool { self.version >= 2 }
-    /// See `DriveTree.freePlace`.
-    var uploadersMakeFolders: Bool { self.version >= 3 }
-    /// Whether an uploader who may view the folder, too, still puts files into it.
-    var viewersMayUpload: Bool { self.version >= 3 }
-    /// Whether a folder that was made for a path stays without files if somebody has shared it.
-    var keepsSharedFolders: Bool { self.version >= 3 }
-    /// Whether the audit log says who ended a link.
-    var auditsEndedLinks: Bool { self.version >= 4 }
 }
 
 extension CatalogEntry: WireMessage {
@@ -69,7 +46,7 @@ extension CatalogEntry: WireMessage {
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: EntryRules.current.version)
+        try reader.readVersion(Self.formatVersion)
         let timestamp = try reader.readTimestamp()
         let commands = try reader.readArray(
             field: "commands", limit: CatalogLimits.commandsPerEntry
@@ -81,7 +58,6 @@ extension CatalogEntry: WireMessage {
                 return CatalogCommand(UnreadableCommand())
             }
         }
-        self.init(
-            timestamp: timestamp, commands: commands, rules: EntryRules(version: version))
+        self.init(timestamp: timestamp, commands: commands)
     }
 }

@@ -4,6 +4,11 @@ package enum CatalogLimits {
     /// Commands in one Raft entry. The limit also keeps ordinals within the 16 bits that a version
     /// has for them.
     package static let commandsPerEntry = 4_096
+    /// Rows that a command may read and write, cached rows included, before it is rolled back. The
+    /// most expensive command, adopting all 65,536 slots, needs three for each slot.
+    package static let rowsPerCommand = 250_000
+    /// Rows after which deletion and expiry leave the rest to a later command.
+    package static let rowsPerResumablePiece = 10_000
     /// Log entries for which a folder keeps its place in the order of changes while more changes follow. A reader
     /// looks this much further back.
     package static let changeDelay: UInt64 = 16

@@ -36,8 +36,8 @@ package protocol Command: WireMessage, Equatable {
     /// P8). That includes setting a role, which may be a downgrade.
     var grows: Bool { get }
 
-    /// Decides the command and writes what it changes. A command that is refused must change nothing,
-    /// so everything is checked before anything is written.
+    /// Decides the command and writes what it changes. A command that is refused must change nothing:
+    /// it returns before its first write, or throws `OpenEntry.abort(with:)`.
     func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome
 
     /// Calls `apply` and returns the outcome as it is stored. There is one implementation, which is

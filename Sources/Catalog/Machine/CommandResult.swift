@@ -41,6 +41,10 @@ package enum CommandRefusal: Error, CommandOutcome {
     /// The group doesn't own the slot. The epoch is the latest that it knows for the slot, or 0 if
     /// it knows none.
     case slotNotOwned(Epoch)
+    /// The command read and wrote more than `CatalogLimits.rowsPerCommand` rows, and was rolled back.
+    case overBudget
+    /// The command wrote a row that breaks an invariant, and was rolled back.
+    case invalidRow
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
@@ -48,6 +52,8 @@ package enum CommandRefusal: Error, CommandOutcome {
         case .wrongGroup: writer.write(UInt8(2))
         case .sessionUnknown: writer.write(UInt8(3))
         case .slotNotOwned(let epoch): writer.write(tag: 4) { $0.write(epoch.rawValue) }
+        case .overBudget: writer.write(UInt8(254))
+        case .invalidRow: writer.write(UInt8(255))
         }
     }
 
@@ -57,6 +63,8 @@ package enum CommandRefusal: Error, CommandOutcome {
         case 2: self = .wrongGroup
         case 3: self = .sessionUnknown
         case 4: self = .slotNotOwned(Epoch(try reader.read()))
+        case 254: self = .overBudget
+        case 255: self = .invalidRow
         default: throw reader.unknownOutcome
         }
     }

@@ -11,11 +11,18 @@ package final class OpenEntry {
     let position: AppliedPosition
     let view: CatalogView
     /// How many versions were taken before the current one. Each command has at least one.
-    private var ordinal = -1
+    private var ordinal: Int
     /// What is added to log indices in the versions that the current command makes.
     private var versionBase: UInt64 = 0
-    private var invalidations: [Invalidation] = []
-    private var sessionHits = 0
+    /// What the entry's commands have produced so far, apart from rows.
+    private var output: Output
+    /// Counts the rows that the current command reads and writes.
+    let meter: MeteredReader
+    private var budgetRows = Int.max
+    /// The command that is running. Nil while the entry does work of its own.
+    private(set) var command: (any Command)?
+    /// The result of the current command, once it has aborted.
+    private var abortResult: CommandResult?
     /// The sessions of this entry's commands. Their rows are written once, at the end.
     var sessions: [SessionID: SessionState] = [:]
     private var ownerships: [Slot: SlotOwnership] = [:]
@@ -28,13 +35,35 @@ package final class OpenEntry {
     /// The trees of drives that commands of the entry change. Their rows are written after the last of these
     /// commands.
     private var trees: [DriveTree] = []
-    var rules = EntryRules.current
+    private let base: Savepoint
 
-    init(group: GroupID, position: AppliedPosition, over reader: any OrderedReader) {
+    struct Output {
+        var results: [CommandResult] = []
+        var invalidations: [Invalidation] = []
+        var sessionHits = 0
+    }
+
+    /// The state after some commands of an entry, with nothing cached.
+    struct Savepoint {
+        /// The state before the entry.
+        fileprivate let store: any OrderedReader
+        /// The rows that these commands wrote. Nil at the start of the entry.
+        fileprivate var written: OverlayReader?
+        fileprivate var ordinal = -1
+        fileprivate var output = Output()
+
+        init(over store: any OrderedReader) { self.store = store }
+    }
+
+    init(group: GroupID, position: AppliedPosition, from base: Savepoint) {
         self.group = group
         self.position = position
-        self.overlay = OverlayReader(over: reader)
-        self.view = CatalogView(self.overlay)
+        self.base = base
+        self.ordinal = base.ordinal
+        self.output = base.output
+        self.overlay = OverlayReader(over: base.written ?? base.store)
+        self.meter = MeteredReader(over: self.overlay)
+        self.view = CatalogView(self.meter)
     }
 
     // The types by which commands change the state. Each may call only those before it.
@@ -50,41 +79,61 @@ package final class OpenEntry {
     var slotRows: SlotRows { SlotRows(entry: self) }
     var system: SystemRows { SystemRows(entry: self) }
 
+    /// The position of the current command in the entry.
+    var commandIndex: Int { self.output.results.count }
     var now: Timestamp { self.position.time }
 
+    /// Performs the commands that have no result yet, until one aborts.
+    ///
+    /// - Returns: The command that aborted, or `nil`. After an abort the entry must be discarded.
+    func performRemaining(
+        _ commands: ArraySlice<CatalogCommand>
+    ) throws(StoreFault) -> (index: Int, result: CommandResult)? {
+        for index in self.output.results.count..<commands.endIndex {
+            do throws(StoreFault) { try self.perform(commands[index]) } catch {
+                guard error == .aborted else { throw error }
+                return (index, self.abortResult ?? .refused(.overBudget))
+            }
+        }
+        return nil
+    }
+
+    /// Performs a command at most once for its session, and records its result.
+    ///
+    /// - Parameter rejection: The result to record without running the command.
     func perform(
-        _ command: CatalogCommand
-    ) throws(StoreFault) -> CommandResult {
+        _ command: CatalogCommand, rejectedWith rejection: CommandResult? = nil
+    ) throws(StoreFault) {
         self.takeNextVersion()
+        let result = try self.earlyResult(of: command)
+        if let result { return self.output.results.append(result) }
+        let outcome =
+            if let rejection { rejection } else { try self.run(command.operation.command) }
+        if let identity = command.identity { self.remember(outcome, of: identity) }
+        self.output.results.append(outcome)
+    }
+
+    /// The result of a command that must not run, because it is misdirected or has run before.
+    private func earlyResult(of command: CatalogCommand) throws(StoreFault) -> CommandResult? {
         let rules = command.operation.rules
         guard rules.scope.contains(self.group) else { return .refused(.wrongGroup) }
         guard let identity = command.identity else {
-            return rules.mayRepeat
-                ? try self.carryOut(command.operation.command) : .refused(.malformed)
+            return rules.mayRepeat ? nil : .refused(.malformed)
         }
         // The session is checked before the slot's owner: a repeated command gets the outcome that
         // was decided here, even if the slot has moved away since.
         switch try self.recall(identity) {
         case .answered(let result):
-            self.sessionHits += 1
+            self.output.sessionHits += 1
             return result
         case .refused(let refusal): return .refused(refusal)
-        case .new: break
+        case .new: return nil
         }
-        let result = try self.carryOut(command.operation.command)
-        self.remember(result, of: identity)
-        return result
     }
 
-    private func carryOut(_ command: any Command) throws(StoreFault) -> CommandResult {
+    private func run(_ command: any Command) throws(StoreFault) -> CommandResult {
         // Other commands read and write the rows of drives without their trees.
         try self.finishTrees(unless: command)
-        let result = try self.decide(command)
-        try self.finishTrees(unless: command)
-        return result
-    }
-
-    private func decide(_ command: any Command) throws(StoreFault) -> CommandResult {
         self.versionBase = 0
         if let slot = command.slot {
             switch try self.ownership(of: slot) {
@@ -93,7 +142,35 @@ package final class OpenEntry {
             case nil: return .refused(.slotNotOwned(Epoch(0)))
             }
         }
-        return try command.result(in: self)
+        self.begin(command)
+        let result = try command.result(in: self)
+        guard self.meter.remainingRows >= 0 else { throw .aborted }
+        self.begin(nil)
+        try self.finishTrees(unless: command)
+        return result
+    }
+
+    private func begin(_ command: (any Command)?) {
+        self.command = command
+        self.budgetRows = command == nil ? .max : CatalogLimits.rowsPerCommand
+        self.meter.remainingRows = self.budgetRows
+    }
+
+    /// Rolls the current command back and gives it this result. Every later read of the command
+    /// throws the returned error, so a caller that can't throw may ignore it.
+    @discardableResult
+    func abort(with result: CommandResult) -> StoreFault {
+        if self.command != nil, self.meter.remainingRows >= 0 {
+            self.abortResult = result
+            self.meter.remainingRows = -1
+        }
+        return .aborted
+    }
+
+    /// Whether resumable work may take another step. Deletion and expiry stop when this is false
+    /// and go on in a later command, so they never exceed the budget.
+    var hasSpareRows: Bool {
+        self.budgetRows - CatalogLimits.rowsPerResumablePiece < self.meter.remainingRows
     }
 
     private func finishTrees(unless command: any Command) throws(StoreFault) {
@@ -114,19 +191,36 @@ package final class OpenEntry {
         return tree
     }
 
-    /// Ends the entry. Writes the trees of drives first, then the sessions in the order of their
-    /// names, and the applied position last.
-    func finish(results: [CommandResult]) throws(StoreFault) -> Applied {
+    /// Writes the rows that are cached: the trees of drives, the sessions, and the ledger.
+    private func flush() throws(StoreFault) {
         try self.finishTrees()
         self.writeSessions()
         if let ledger = self.ledger, self.isLedgerChanged {
             self.put(CatalogFamilies.rows, CatalogKeys.repairLedger, ledger.row)
         }
-        let position = self.position.covering(self.overlay.pending)
-        self.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
+    }
+
+    /// Returns a savepoint from which another `OpenEntry` continues. This one must be discarded.
+    func save() throws(StoreFault) -> Savepoint {
+        try self.flush()
+        var savepoint = self.base
+        savepoint.written = self.base.written ?? OverlayReader(over: self.base.store)
+        savepoint.written?.append(self.overlay.pending)
+        savepoint.ordinal = self.ordinal
+        savepoint.output = self.output
+        return savepoint
+    }
+
+    /// Ends the entry. The applied position is its last write.
+    func finish() throws(StoreFault) -> Applied {
+        try self.flush()
+        var batch = self.base.written?.pending ?? WriteBatch()
+        batch.append(self.overlay.pending)
+        let position = self.position.covering(batch)
+        batch.put(CatalogFamilies.rows, CatalogKeys.applied, position.row)
         return Applied(
-            results: results, batch: self.overlay.pending, invalidations: self.invalidations,
-            position: position, sessionHits: self.sessionHits)
+            results: self.output.results, batch: batch, invalidations: self.output.invalidations,
+            position: position, sessionHits: self.output.sessionHits)
     }
 
     /// The version of what the current command makes. No other command of the slot has the same
@@ -152,24 +246,30 @@ package final class OpenEntry {
     // How commands write.
 
     func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
-        var batch = WriteBatch()
-        batch.put(family, key, value)
-        self.overlay.append(batch)
+        if self.command != nil {
+            do throws(FormatFault) { try RowSchema.check(value, at: key, in: family) } catch {
+                self.abort(with: .refused(.invalidRow))
+            }
+        }
+        self.write { $0.put(family, key, value) }
     }
 
-    func delete(_ family: Family, _ key: [UInt8]) {
-        var batch = WriteBatch()
-        batch.delete(family, key)
-        self.overlay.append(batch)
-    }
+    func delete(_ family: Family, _ key: [UInt8]) { self.write { $0.delete(family, key) } }
 
     func delete(_ family: Family, in range: KeyRange) {
-        var batch = WriteBatch()
-        batch.delete(family, in: range)
-        self.overlay.append(batch)
+        self.write { $0.delete(family, in: range) }
     }
 
-    func invalidate(_ invalidation: Invalidation) { self.invalidations.append(invalidation) }
+    private func write(_ change: (inout WriteBatch) -> Void) {
+        var batch = WriteBatch()
+        change(&batch)
+        self.overlay.append(batch)
+        self.meter.remainingRows -= 1
+    }
+
+    func invalidate(_ invalidation: Invalidation) {
+        self.output.invalidations.append(invalidation)
+    }
 
     // Rows that many commands of an entry read.
 
@@ -181,7 +281,10 @@ package final class OpenEntry {
 
     /// A bucket, or a drive.
     func anyBucket(_ name: BucketName) throws(StoreFault) -> Bucket? {
-        if let known = self.buckets[name] { return known }
+        if let known = self.buckets[name] {
+            try self.meter.countRow()
+            return known
+        }
         let bucket = try self.view.bucket(name)
         self.buckets[name] = bucket
         return bucket
@@ -201,7 +304,10 @@ package final class OpenEntry {
     func forgetCachedBuckets() { self.buckets = [:] }
 
     func ownership(of slot: Slot) throws(StoreFault) -> SlotOwnership? {
-        if let known = self.ownerships[slot] { return known }
+        if let known = self.ownerships[slot] {
+            try self.meter.countRow()
+            return known
+        }
         let ownership = try self.view.ownership(of: slot)
         self.ownerships[slot] = ownership
         return ownership

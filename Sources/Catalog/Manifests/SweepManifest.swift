@@ -36,7 +36,7 @@ package struct SweepManifest: Command {
         }
         // A lookup costs the same if it finds no row, so lookups are counted.
         for _ in 0..<CatalogLimits.partsPerSweep {
-            guard let range = parts.ranges.first else { break }
+            guard let range = parts.ranges.first, entry.hasSpareRows else { break }
             let part = try entry.view.firstPart(
                 of: name.manifest, in: name.bucket, from: range.lowerBound)
             if let part, part.number <= range.upperBound {

@@ -42,6 +42,7 @@ package struct ExpireVersions: Command {
         let expired = try entry.view.expiredVersions(
             of: self.key, in: self.bucket, by: entry.now + lifetime * -1, limit: limit)
         for version in expired {
+            guard entry.hasSpareRows else { return .versionsExpired(isDone: false) }
             try entry.objects.delete(version, of: self.key, in: self.bucket)
         }
         return .versionsExpired(isDone: expired.count < limit)

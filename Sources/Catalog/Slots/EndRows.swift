@@ -20,7 +20,7 @@ package struct EndRows: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        for row in self.rows {
+        for row in self.rows where entry.hasSpareRows {
             guard let value = try entry.view.value(of: row), try self.isOver(row, value, entry)
             else { continue }
             try row.section.finish(row.key, value, in: entry)

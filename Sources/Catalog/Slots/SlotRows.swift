@@ -73,7 +73,7 @@ struct SlotRows {
     ) throws(StoreFault) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
         let traces: SlotRowTraces?
-        if let value { traces = try self.traces(of: row, value) } else { traces = nil }
+        if let value { traces = try self.traces(ofNew: row, value) } else { traces = nil }
         try self.replace(ImportedRow(name: row, value: value), traces)
     }
 
@@ -82,7 +82,15 @@ struct SlotRows {
         _ kind: any SlotRowKind.Type, _ key: [UInt8], _ value: [UInt8]
     ) throws(StoreFault) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
-        try self.write(row, value, try self.traces(of: row, value))
+        try self.write(row, value, try self.traces(ofNew: row, value))
+    }
+
+    private func traces(
+        ofNew row: SlotRowName, _ value: [UInt8]
+    ) throws(StoreFault) -> SlotRowTraces {
+        do throws(FormatFault) { return try row.section.traces(of: row.key, value) } catch {
+            throw self.entry.abort(with: .refused(.invalidRow))
+        }
     }
 
     // MARK: Taking

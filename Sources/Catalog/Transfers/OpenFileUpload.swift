@@ -4,7 +4,7 @@ internal import Wire
 
 /// Announces a file that will come in chunks. A client that has the hashes of its chunks finds the upload that it began
 /// before.
-package struct OpenFileUpload: Command {
+package struct OpenFileUpload: UserCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .anyNode, grows: true)
 
@@ -52,6 +52,8 @@ package struct OpenFileUpload: Command {
 
     package var slot: Slot? { self.drive.slot }
 
+    func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
+
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
         guard let tree = try entry.tree(of: self.drive),
             let bucket = try entry.anyBucket(self.drive)
@@ -72,7 +74,7 @@ package struct OpenFileUpload: Command {
         }
         let folders =
             self.makesFolders && found.item == nil && found.missing.count > 1
-            ? tree.createFolders(
+            ? try tree.createFolders(
                 found.missing.dropLast(), in: found.folders, by: self.subject.person)
             : found.folders
         guard let folder = folders.last, let name = found.item?.name ?? found.missing.last else {
@@ -139,14 +141,8 @@ package struct OpenFileUpload: Command {
         if let item = found.item {
             guard found.isPresent else { return .noSuchItem }
             if item.isFolder { return .wrongKind }
-        } else {
-            guard found.hasRoom else {
-                return found.folders.last?.isFolder ?? true ? .noSuchItem : .wrongKind
-            }
-            if found.missing.count > 1, !self.makesFolders { return .noSuchItem }
-            guard found.folders.count + found.missing.count - 1 <= CatalogLimits.itemDepth else {
-                return .tooDeep
-            }
+        } else if let refusal = found.refusalToCreate(makesFolders: self.makesFolders) {
+            return refusal
         }
         if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: found) {
             return refusal

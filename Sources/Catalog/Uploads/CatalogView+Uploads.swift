@@ -149,7 +149,10 @@ extension CatalogView {
     func completedUploads(
         before time: Timestamp, limit: Int
     ) throws(StoreFault) -> [(UploadName, Timestamp)] {
-        try self.queue(CatalogKeys.completedUploadAges, upTo: time, limit: limit).map {
+        try self.queue(
+            CatalogKeys.completedUploadAges, upTo: time, limit: limit,
+            maxReads: CatalogLimits.sweepPage
+        ).map {
             (UploadName(bucket: $0.bucket, id: UploadID(rawValue: $0.number)), $0.time)
         }
     }
@@ -164,12 +167,15 @@ extension CatalogView {
         }
     }
 
+    /// - Parameter maxReads: How many entries to look at, including those of other groups' slots.
     private func queue(
-        _ prefix: [UInt8], upTo time: Timestamp, limit: Int
+        _ prefix: [UInt8], upTo time: Timestamp, limit: Int, maxReads: Int = .max
     ) throws(StoreFault) -> [(time: Timestamp, bucket: BucketName, number: UInt64)] {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var found: [(time: Timestamp, bucket: BucketName, number: UInt64)] = []
-        while found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next() {
+        for _ in 0..<maxReads {
+            guard found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next()
+            else { break }
             let place: (time: Timestamp, bucket: BucketName, number: UInt64)
             do throws(FormatFault) {
                 let (queued, bucket, number) = try CatalogKeys.queued(pair.key)

@@ -24,20 +24,28 @@ package struct FileBatch: Sendable {
     /// Of the files that are so small that the command carries them.
     private static let mostCarriedBytes = 128 << 10
 
+    /// Path components that differ from those of the previous file. Each may be a new folder, and
+    /// together they must stay within `CatalogLimits.rowsPerCommand`.
+    private static let maxDistinctNames = 384
+
     package private(set) var files: [File] = []
     private let inlineBytes: Int
     private var sizeBytes = 0
     private var carriedBytes = 0
+    private var distinctNames = 0
 
     package init(for drives: DriveAccess) { self.inlineBytes = drives.bytes.bodies.inlineBytes }
 
     package var isFull: Bool {
         self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.mostBytes
             || self.carriedBytes >= Self.mostCarriedBytes
+            || self.distinctNames >= Self.maxDistinctNames
     }
 
     /// Must not be full, and the file not larger than `largestFileBytes`.
     package mutating func add(_ file: File) {
+        let shared = zip(file.path.names, self.files.last?.path.names ?? []).prefix { $0 == $1 }
+        self.distinctNames += file.path.names.count - shared.count
         self.files.append(file)
         self.sizeBytes += file.bytes.count
         if file.bytes.count <= self.inlineBytes { self.carriedBytes += file.bytes.count }

@@ -1,0 +1,57 @@
+internal import OrderedStorage
+internal import Primitives
+
+/// The invariants and permissions that every write of an item must satisfy, whichever command
+/// makes it. `DriveTree.write` rolls the command back if one doesn't hold.
+///
+/// Commands also check permissions before they look at anything else, so that an error reveals
+/// nothing about an item that the user may not see.
+struct WriteRules {
+    let tree: DriveTree
+
+    /// Returns why an item may not be written, or `nil` if it may.
+    ///
+    /// - Parameter before: The item's previous state, or `nil` if it is new.
+    func violation(writing item: Item, over before: Item?) throws(StoreFault) -> DriveRefusal? {
+        guard let folders = try self.tree.view.folders(above: item) else { return .noSuchItem }
+        if item.isPresent, before?.place != item.place,
+            let violation = try self.violation(placing: item, in: folders)
+        {
+            return violation
+        }
+        return try self.permits(item, over: before, in: folders) ? nil : .forbidden
+    }
+
+    private func violation(
+        placing item: Item, in folders: [Item]
+    ) throws(StoreFault) -> DriveRefusal? {
+        if !folders.allSatisfy(\.isPresent) { return .noSuchItem }
+        if !folders.allSatisfy(\.isFolder) { return .wrongKind }
+        if folders.contains(where: { $0.number == item.number }) { return .insideItself }
+        if folders.count + item.height > CatalogLimits.itemDepth { return .tooDeep }
+        return try self.tree.view.item(at: item.place) == nil ? nil : .nameTaken
+    }
+
+    private func permits(
+        _ item: Item, over before: Item?, in folders: [Item]
+    ) throws(StoreFault) -> Bool {
+        guard let command = self.tree.entry.command else { return true }
+        // A command that acts for no user must come from a leader or an operator.
+        guard let subject = (command as? any UserCommand)?.subject else {
+            return command.proposer != .anyNode
+        }
+        func mayEdit(_ items: [Item]?) throws(StoreFault) -> Bool {
+            try self.tree.refusal(of: subject, as: .editor, on: items ?? []) == nil
+        }
+        guard let before else {
+            return try self.tree.rights(of: subject, to: folders)?.mayAdd ?? false
+        }
+        // A name belongs to its folder, so a role on the item alone doesn't move or delete it.
+        if before.place == item.place, before.name == item.name {
+            return try mayEdit(folders + [item])
+        }
+        guard try mayEdit(folders) else { return false }
+        return before.folder == item.folder
+            ? true : try mayEdit(self.tree.view.folders(above: before))
+    }
+}

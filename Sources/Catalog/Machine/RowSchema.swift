@@ -1,0 +1,86 @@
+package import OrderedStorage
+internal import Placement
+package import Primitives
+internal import Wire
+
+/// The type of every row's value. A command that writes anything else is rolled back, because a
+/// row that can't be decoded would stop every replica that reads it.
+package enum RowSchema {
+    /// Decodes a value as the type that its key requires.
+    package static func check(
+        _ value: [UInt8], at key: [UInt8], in family: Family
+    ) throws(FormatFault) {
+        _ = try self.type(at: key, in: family)?.init(decoding: value)
+    }
+
+    private static func type(
+        at key: [UInt8], in family: Family
+    ) throws(FormatFault) -> (any WireMessage.Type)? {
+        if family.index == CatalogFamilies.heads.index { return ObjectHead.self }
+        var reader = KeyReader(key)
+        if family.index == CatalogFamilies.manifests.index {
+            _ = try reader.readMembers()
+            _ = try reader.read(UInt64.self)
+            return reader.readRest().isEmpty ? Manifest.self : ManifestPart.self
+        }
+        guard let kind = CatalogKeys.Kind(rawValue: try reader.read()) else {
+            throw .invalid(field: "kind of row", offset: 0)
+        }
+        return self.type(of: kind)
+    }
+
+    /// Nil for index entries, which have no value, and for values that the catalog doesn't decode.
+    private static func type(of kind: CatalogKeys.Kind) -> (any WireMessage.Type)? {
+        switch kind {
+        case .sessionCount, .incarnation, .greatestNode, .nodesVersion, .manifestReferences,
+            .nullVersion:
+            Counter.self
+        case .applied: AppliedPosition.self
+        case .cluster: Cluster.self
+        case .layout: Layout.self
+        case .groupTable: GroupTable.self
+        case .masterKeys: MasterKeys.self
+        case .repairLedger: RepairLedger.self
+        case .node: NodeRecord.self
+        case .linkKey: LinkKey.self
+        case .session: Session.self
+        case .result: StoredResult.self
+        case .slot: SlotOwnership.self
+        case .slotImport: SlotImport.self
+        case .slotDrop: SlotDrop.self
+        case .ownedSlots: SlotTally.self
+        case .bucket: Bucket.self
+        case .accessKey: AccessKey.self
+        case .chunk: ChunkRow.self
+        case .version: ObjectVersion.self
+        case .drive: Drive.self
+        case .item: Item.self
+        case .itemPlace: ItemPlace.self
+        case .departure: Departure.self
+        case .fileVersion: FileVersion.self
+        case .person: Person.self
+        case .personSession: PersonSession.self
+        case .upload: Upload.self
+        case .uploadProgress: UploadProgress.self
+        case .completedUpload: CompletedUpload.self
+        case .doomedManifest: DoomedParts.self
+        case .fingerprint: ChunkReference.self
+        case .grant: Grant.self
+        case .shareNotice: ShareNotice.self
+        case .share: Share.self
+        case .driveLink: DriveLink.self
+        case .team: Team.self
+        case .audit: AuditEntry.self
+        case .fileUpload: FileUpload.self
+        case .secondFactor: SecondFactor.self
+        case .driveJob: DriveJob.self
+        case .mounts: MountTable.self
+        case .picture: PictureRow.self
+        case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
+            .revokedLink, .chunkQueue, .deletion, .owedCopy, .uploadOfKey, .uploadAge,
+            .completedUploadAge, .doomedManifestAge, .ending, .itemChange, .driveRemains,
+            .sessionOfPerson, .linkOfItem, .remainsAge:
+            nil
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import Synchronization
+
+/// A reader that counts rows against a budget, and throws `StoreFault.aborted` once it is spent.
+///
+/// A lookup and a step of a cursor each cost one row, whether they find anything or not. So the
+/// count depends on the data alone, never on time or on what is cached.
+package final class MeteredReader: OrderedReader {
+    private let base: any OrderedReader
+    private let remaining = Atomic<Int>(.max)
+
+    /// Creates a reader with an unlimited budget.
+    package init(over base: any OrderedReader) { self.base = base }
+
+    /// The rows left in the budget. Negative once it has been exceeded.
+    package var remainingRows: Int {
+        get { self.remaining.load(ordering: .relaxed) }
+        set { self.remaining.store(newValue, ordering: .relaxed) }
+    }
+
+    /// Counts one row. Callers use this for rows that they read from a cache of their own.
+    ///
+    /// - Throws: `StoreFault.aborted` if the budget is exceeded.
+    package func countRow() throws(StoreFault) {
+        self.remainingRows -= 1
+        if self.remainingRows < 0 { throw .aborted }
+    }
+
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+        try self.countRow()
+        return try self.base.get(family, key)
+    }
+
+    package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
+        Cursor(self.base.scan(family, range), meter: self)
+    }
+
+    private final class Cursor: OrderedCursor {
+        private let base: any OrderedCursor
+        private let meter: MeteredReader
+
+        init(_ base: any OrderedCursor, meter: MeteredReader) {
+            self.base = base
+            self.meter = meter
+        }
+
+        func next() throws(StoreFault) -> KeyValue? {
+            try self.meter.countRow()
+            return try self.base.next()
+        }
+
+        func seek(_ key: [UInt8]) { self.base.seek(key) }
+    }
+}

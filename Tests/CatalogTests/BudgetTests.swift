@@ -1,0 +1,91 @@
+import Catalog
+import CatalogNames
+import OrderedStorage
+import Placement
+import Primitives
+import Testing
+import Wire
+
+@Suite struct BudgetTests {
+    private static func deep(_ top: String, _ depth: Int) -> ItemPath {
+        path(top + String(repeating: "/d", count: depth - 1))
+    }
+
+    /// Every row of a group, except the results in sessions and the digest that covers them.
+    private func rows(of world: DriveWorld) throws -> [KeyValue] {
+        let skipped = [CatalogKeys.Kind.result, .applied].map(\.rawValue)
+        return try CatalogFamilies.all.flatMap { family in
+            let cursor = world.group.store.scan(family, .all)
+            var rows: [KeyValue] = []
+            while let row = try cursor.next() {
+                if family != CatalogFamilies.rows || !skipped.contains(row.key[0]) {
+                    rows.append(row)
+                }
+            }
+            return rows
+        }
+    }
+
+    /// Applies a command between two others that use the same cached folders and counters.
+    private func apply(
+        _ make: (DriveWorld) throws -> any Command
+    ) throws -> (result: CommandResult, rows: [KeyValue]) {
+        let world = try DriveWorld()
+        let commands = [
+            world.put(path("a/before"), makesFolders: true), try make(world),
+            world.put(path("a/after")),
+        ].map { world.group.command(AnyCommand($0)) }
+        let result = try world.group.apply(commands).results[1]
+        return (result, try self.rows(of: world))
+    }
+
+    @Test func `a command that is rolled back leaves the same rows as one that did nothing`() throws
+    {
+        let nothing = try self.apply { $0.delete(path("missing")) }
+        let tooDeep = try self.apply { $0.makeFolder(Self.deep("a", 64), makesFolders: true) }
+        #expect(tooDeep.result == CommandResult(DriveOutcome.driveRefused(.tooDeep)))
+        #expect(tooDeep.rows == nothing.rows)
+
+        let tooLarge = try self.apply { world in
+            PutFiles(
+                (0..<128).map { world.file(Self.deep("a/\($0)", 63), size: 1) }, in: world.drive,
+                by: ada)
+        }
+        #expect(tooLarge.result == .refused(.overBudget))
+        #expect(tooLarge.rows == nothing.rows)
+    }
+
+    @Test func `a file with many large versions is purged in pieces`() throws {
+        let world = try DriveWorld()
+        for version in 0..<100 as Range<UInt64> {
+            let chunks = (0..<64 as Range<UInt64>).map { chunk(version * 64 + $0, length: 1) }
+            let content = ObjectContent(
+                .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: world.sealedFor,
+                oldestSealed: lately)
+            try world.change(
+                PutFile(
+                    NewFile(size: 64, entityTag: tag("x")), .object(content), to: path("a"),
+                    in: world.drive, by: ada))
+        }
+        let item = try world.change(world.delete(path("a"))).item.number
+        try world.change(PurgeItem(item, in: world.drive, by: ada))
+        #expect((1..<100).contains(try world.group.manifestCount(of: world.drive)))
+        try world.endRows()
+        #expect(try world.group.manifestCount(of: world.drive) == 0)
+    }
+
+    @Test func `deleting a file never takes folders above a session's scope with it`() throws {
+        let world = try DriveWorld()
+        let file = world.file(path("a/b/file"), size: 1)
+        try world.change(
+            PutFile(
+                file.file, .object(file.content), to: file.path, in: world.drive, by: ada,
+                missingFolders: .madeForPath))
+        var session = Subject(ada)
+        let top = unwrap(try world.item(path("a/b"))).number
+        session.scope = AccessScope(.editor, on: DriveItem(top, in: world.drive))
+        try world.change(
+            DeleteItem(path("file", from: top), in: world.drive, by: session, takesFolders: true))
+        #expect(try world.item(path("a/b")) != nil)
+    }
+}

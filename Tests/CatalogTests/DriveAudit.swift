@@ -1,0 +1,94 @@
+import Catalog
+import OrderedStorage
+import Primitives
+import Testing
+import Wire
+
+/// The items of a drive as read from its raw rows, and the invariants that must hold among them.
+struct DriveAudit {
+    private let group: CatalogGroup
+    private let drive: BucketName
+    private(set) var items: [ItemNumber: Item] = [:]
+
+    init(_ drive: BucketName, in group: CatalogGroup) throws {
+        self.group = group
+        self.drive = drive
+        for item: Item in try self.rows(.item) {
+            guard self.items.updateValue(item, forKey: item.number) != nil else { continue }
+            Issue.record("two items have the number \(item.number)")
+        }
+    }
+
+    /// Checks that every row of a group decodes.
+    static func checkRows(of group: CatalogGroup) throws {
+        for family in CatalogFamilies.all {
+            let cursor = group.store.scan(family, .all)
+            while let row = try cursor.next() {
+                try RowSchema.check(row.value, at: row.key, in: family)
+            }
+        }
+    }
+
+    /// The item and the folders above it, from the item up.
+    func ancestry(of number: ItemNumber) -> [Item] {
+        Array(
+            sequence(state: number) { next in
+                defer { next = self.items[next]?.folder ?? .none }
+                return self.items[next]
+            }.prefix(self.items.count))
+    }
+
+    /// The folder at the end of the longest chain of folders that haven't been deleted.
+    var deepest: ItemNumber {
+        var level = [ItemNumber.root]
+        let children = Dictionary(
+            grouping: self.items.values.filter { $0.isFolder && $0.isPresent }, by: \.folder)
+        for _ in self.items {
+            let next = level.flatMap { children[$0] ?? [] }.map(\.number)
+            if next.isEmpty { break }
+            level = next
+        }
+        return level.min() ?? .root
+    }
+
+    /// Checks the depth of items, the sums of folders, and the drive's counters.
+    func checkSums() throws {
+        let children = Dictionary(grouping: self.items.values.filter(\.isPresent), by: \.folder)
+        var trashBytes: UInt64 = 0
+        for item in self.items.values {
+            if case .deleted = item.state { trashBytes += item.bytes }
+            // A purged folder loses its contents piece by piece, and nobody reads its sums.
+            if case .purged = item.state { continue }
+            guard let sums = item.sums else { continue }
+            let below = children[item.number] ?? []
+            let bytes = below.reduce(0) { $0 + $1.bytes }
+            let files = below.reduce(0) { $0 + ($1.sums?.files ?? 1) }
+            let folders = below.reduce(0) { $0 + ($1.sums.map { $0.folders + 1 } ?? 0) }
+            guard (sums.bytes, sums.files, sums.folders) != (bytes, files, folders) else {
+                continue
+            }
+            Issue.record("folder \(item.number) has wrong sums")
+            throw DriveWorld.Refused()
+        }
+        try #require(self.ancestry(of: self.deepest).count <= CatalogLimits.itemDepth)
+        guard let row = try self.group.drive(self.drive) else { return }
+        let versions: [FileVersion] = try self.rows(.fileVersion)
+        let uploads: [FileUpload] = try self.rows(.fileUpload)
+        try #require(row.trashBytes == trashBytes)
+        try #require(row.versionBytes == versions.reduce(0) { $0 + $1.file.head.size })
+        try #require(
+            row.reservedBytes
+                == uploads.reduce(0) { $0 + ($1.finished == nil ? $1.plan.sizeBytes : 0) })
+    }
+
+    private func rows<Row: WireMessage>(_ kind: CatalogKeys.Kind) throws -> [Row] {
+        var prefix = KeyWriter()
+        prefix.write(kind.rawValue)
+        prefix.write(self.drive.slot.rawValue)
+        prefix.writeEscaped(self.drive.text.utf8)
+        let cursor = self.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: prefix.key))
+        var rows: [Row] = []
+        while let row = try cursor.next() { rows.append(try Row(decoding: row.value)) }
+        return rows
+    }
+}
