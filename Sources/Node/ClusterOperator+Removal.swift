@@ -1,6 +1,7 @@
 import Catalog
 import ClusterClient
 import IORuntime
+import Placement
 import Primitives
 
 extension ClusterOperator {

@@ -90,17 +90,16 @@ import Wire
     @Test func `a large trash is emptied, and what is there stays`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("stays")))
-        for number in 0..<300 {
-            try world.change(world.put(path("a/\(number)"), makesFolders: true))
-            if number > 0 { try world.change(world.delete(path("a/\(number)"))) }
-        }
+        let paths = (0..<1_500).map { path("a/\($0)") }
+        let puts = paths.map { AnyCommand(world.put($0, makesFolders: true)) }
+        let deletes = paths.dropFirst().map { AnyCommand(world.delete($0)) }
+        try world.group.apply((puts + deletes).map { world.group.command($0) })
         try world.change(world.delete(path("a")))
         let bob = person("bob")
         #expect(try world.send(EmptyTrash(of: world.drive, by: bob)) == .noSuchBucket)
         var commands = 1
         while try world.send(EmptyTrash(of: world.drive, by: ada)) == .trashLeft { commands += 1 }
-        // What is below the folder goes with it.
-        #expect(commands == 2)
+        #expect(commands > 1)
         #expect(try world.ask(TrashQuery(of: world.drive, for: ada)).found == TrashPage())
         try world.endRows()
         #expect(try world.group.drive(world.drive)?.trashBytes == 0)

@@ -313,10 +313,6 @@ extension CatalogKeys {
         }
     }
 
-    static func fileUploads(in drive: BucketName) -> [UInt8] {
-        Self.key(.fileUpload) { $0.write(membersOf: drive) }
-    }
-
     static func fileUpload(_ name: UploadName) -> [UInt8] {
         Self.key(.fileUpload) {
             $0.write(membersOf: name.bucket)

@@ -75,6 +75,8 @@ package enum RowSchema {
         case .secondFactor: SecondFactor.self
         case .driveJob: DriveJob.self
         case .mounts: MountTable.self
+        case .bucketUsage: BucketUsage.self
+        case .bucketCharges: BucketCharges.self
         case .picture: PictureRow.self
         case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
             .revokedLink, .chunkQueue, .deletion, .owedCopy, .uploadOfKey, .uploadAge,

@@ -21,7 +21,7 @@ package struct FileUploadsQuery: Query {
         guard try view.drive(self.drive).owner() != nil else { return .noSuchBucket }
         return .found(
             try view.fileUploads(in: self.drive) {
-                $0.person == self.person ?? $0.person && $0.finished == nil
+                $0.person == self.person ?? $0.person
             })
     }
 

@@ -127,7 +127,7 @@ package struct OpenFileUpload: UserCommand {
     ) throws(StoreFault) -> DriveRefusal? {
         if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: place) { return refusal }
         let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
-        let own = all.count { $0.person == self.subject.person && $0.finished == nil }
+        let own = all.count { $0.person == self.subject.person }
         return own < Self.maxPerUploader && all.count < CatalogLimits.fileUploadsPerDrive
             ? nil : .limitReached
     }

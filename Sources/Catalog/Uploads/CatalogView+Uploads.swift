@@ -193,17 +193,18 @@ extension CatalogView {
         try self.row(CatalogFamilies.rows, CatalogKeys.fileUpload(name))
     }
 
-    /// The uploads of a drive that were not finished a day ago, in the order in which they began.
+    /// The unfinished uploads of files in a drive, in the order in which they began.
     func fileUploads(
         in drive: BucketName, where isWanted: (FileUpload) -> Bool
     ) throws(StoreFault) -> [FileUpload] {
-        let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.fileUploads(in: drive)))
         var uploads: [FileUpload] = []
-        while uploads.count < CatalogLimits.fileUploadsPerDrive, let row = try cursor.next() {
-            let upload: FileUpload = try Self.decode(row.value, of: CatalogFamilies.rows, row.key)
-            if isWanted(upload) { uploads.append(upload) }
+        for name in try self.uploads(of: drive, limit: Self.maxUploadsExamined)
+        where uploads.count < CatalogLimits.fileUploadsPerDrive {
+            if let upload = try self.fileUpload(name), isWanted(upload) { uploads.append(upload) }
         }
         return uploads
     }
+
+    /// Multipart uploads of S3 clients are among them.
+    private static let maxUploadsExamined = 10 * CatalogLimits.fileUploadsPerDrive
 }

@@ -279,6 +279,7 @@ extension OpenedMeta {
             case .corrupt(let reason): throw .damaged("\(directory): \(reason)")
             case .device(let reason), .full(let reason), .misuse(let reason):
                 throw .store("\(directory): \(reason)")
+            case .aborted: throw .store("\(directory): \(error)")
             }
         }
     }
