@@ -13,6 +13,8 @@ info:
     Sensitive operations answer 403 with the type `reauthentication-required` if the session's user gave the
     password more than ten minutes ago. Call `POST /v1/me/reauthenticate`, and repeat the request. Sessions with a
     `scope`, such as app passwords and those of sync clients, can't manage the account or the cluster.
+
+    A request that creates a session, an access key, a grant or a link gets 400 if it has an unknown member.
 servers:
   - url: http://127.0.0.1:9001
 security:

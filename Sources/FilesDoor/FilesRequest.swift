@@ -300,7 +300,7 @@ struct FilesDocument {
     /// unsupported restriction isn't silently dropped.
     func allow(only names: [String]) throws(Problem) {
         guard let unknown = self.value.names?.first(where: { !names.contains($0) }) else { return }
-        throw .invalid(unknown, "Unknown member. Supported: \(names.joined(separator: ", "))")
+        throw .invalid(unknown, "Unknown member. This request supports only \(names)")
     }
 
     /// A number, or a text with its digits. Nil where there is no such member, or it is null.

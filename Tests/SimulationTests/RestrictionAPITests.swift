@@ -64,6 +64,8 @@ import Testing
                     "/files/share",
                     ["file_id": .text(id), "users": ["ben"], "permissions": "read", "expires": "1"]
                 ),
+                ("/v1/access-keys", ["read_only": true]),
+                ("/v1/sessions", ["username": "ada", "password": "x", "role": "viewer"]),
                 ("/v1/sessions", ["username": "ada", "password": "x", "scope": ["path": "docs"]]),
             ]
             for (target, document) in requests {

@@ -29,6 +29,9 @@ enum AccessKeyOperations {
 
     static func create(_ request: FilesRequest) async throws(Problem) {
         let person = try request.person
+        if request.exchange.head.framing != .none, request.exchange.head.contentLength != 0 {
+            try await request.document().allow(only: [])
+        }
         let key = try await solving { () throws(AccountFault) in
             try await request.accounts.createAccessKey(
                 for: person.owner, by: request.right, deadline: request.exchange.deadline)

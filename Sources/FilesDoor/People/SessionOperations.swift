@@ -11,6 +11,7 @@ enum SessionOperations {
 
     static func create(_ request: FilesRequest) async throws(Problem) {
         let document = try await request.document()
+        try document.allow(only: ["username", "password", "code", "label", "scope"])
         let name = try document.requiredText("username", limitBytes: 256)
         let password = try document.requiredText("password", limitBytes: Self.passwordLimitBytes)
         var signIn = PersonAuthenticator.SignIn(
