@@ -169,12 +169,25 @@ import Testing
             try await ben.call(
                 "POST", "/files/share",
                 ["file_id": .text(id), "users": .text("ada"), "permissions": .text("write")])
-            let upload = try await ada.call(
-                "POST", "/v1/uploads", ["file_id": .text(id), "size": .integer(3)])
-            let chunk = try await ada.send(
-                "PUT", "/v1/uploads/\(upload["id"]?.text ?? "")/chunks/1", body: Array("new".utf8))
-            #expect(chunk.status == .ok, "\(chunk.text)")
-            #expect(try await ben.send("GET", "/v1/content/ben/a.txt").text == "new")
+            for (field, text) in [("file_id", "one"), ("path", "two")] {
+                let upload = try await ada.call(
+                    "POST", "/v1/uploads", [field: .text(id), "size": .integer(3)])
+                let chunk = try await ada.send(
+                    "PUT", "/v1/uploads/\(upload["id"]?.text ?? "")/chunks/1",
+                    body: Array(text.utf8))
+                #expect(chunk.status == .ok, "\(chunk.text)")
+                #expect(try await ben.send("GET", "/v1/content/ben/a.txt").text == text)
+            }
+            try await ada.wait(.seconds(5))
+            let (folder, mount) = (
+                "/remote.php/dav/uploads/ada/u", "/remote.php/dav/files/ada/a%20(ben).txt"
+            )
+            try await ada.send("MKCOL", folder, [("Destination", mount)])
+            try await ada.send(
+                "PUT", "\(folder)/1", [("Destination", mount)], body: Array("dav".utf8))
+            let moved = try await ada.send("MOVE", "\(folder)/.file", [("Destination", mount)])
+            #expect(
+                try await ben.send("GET", "/v1/content/ben/a.txt").text == "dav", "\(moved.text)")
         }
     }
 }
