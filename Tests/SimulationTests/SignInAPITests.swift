@@ -185,6 +185,33 @@ import Testing
         }
     }
 
+    @Test func `each way of an administrator into a drive is in that drive's audit log`() throws {
+        try Self.run { stage in
+            let (ada, ben) = (try await APIClient(stage, "ada"), try await APIClient(stage, "ben"))
+            _ = try await APIClient(stage, "eve")
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            try await ada.call("POST", "/v1/teams/crew/drives", ["name": "crew-archive"])
+            #expect(
+                try await ben.send("PUT", "/v1/teams/crew/members/ben", json: ["role": "viewer"])
+                    .status == .forbidden)
+            try await ada.call("PUT", "/v1/teams/crew/members/ada", ["role": "viewer"])
+            try await ada.call("DELETE", "/v1/teams/crew?heir=ben")
+            try await ada.call("DELETE", "/v1/people/eve?heir=ben")
+            try await ada.call("POST", "/v1/people/ben/invitation")
+            try await ada.call("DELETE", "/v1/people/ben?heir=ada")
+            try await ada.wait(.seconds(2))
+            let ofBen = ["driveTransferred ada ada", "passwordReset ada ben"]
+            let ofTeam = ofBen + ["driveTransferred ada ben", "memberAdded ada ada"]
+            let logs = [
+                ("ben", ofBen), ("eve", ofBen + ["driveTransferred ada ben"]), ("crew", ofTeam),
+                ("crew-archive", ofTeam),
+            ]
+            for (drive, expected) in logs {
+                #expect(try await Self.log(of: drive, ada) == expected, "\(drive)")
+            }
+        }
+    }
+
     @Test func `different wrong passwords are limited, and a repeated one is not`() throws {
         try Self.run { stage in
             let eve = try await Self.user("eve", stage)
