@@ -227,9 +227,13 @@ package struct DriveModel: Sendable {
             guard self.isPresent(present) else { return .noSuchItem }
             folder = self.nodes[present]?.folder
             if present != item {
-                guard replaces, self.nodes[present]?.size != nil, self.nodes[item]?.size != nil
+                guard replaces, self.isPresent(item), self.nodes[present]?.size != nil,
+                    let source = self.nodes[item], let size = source.size
                 else { return .nameTaken }
-                self.nodes[present]?.isDeleted = true
+                self.write(size, at: place)
+                self.nodes[item]?.isDeleted = true
+                if source.versions.allSatisfy({ $0 == 0 }) { self.nodes[item] = nil }
+                return nil
             }
         } else if let refusal = self.refusal(to: place, makesFolders: false) {
             return refusal

@@ -208,6 +208,10 @@ enum DriveSamples {
             AnyCommand(DeleteItem(path("Ä"), in: drive, by: ada)),
             AnyCommand(PurgeItem(ItemNumber(rawValue: 2), in: drive, by: ada)),
             AnyCommand(EmptyTrash(of: drive, by: ada)),
+            AnyCommand(DeleteFileVersions(revision...revision, of: deep, in: drive, by: ada)),
+            AnyCommand(
+                RevokeNestedLinks(
+                    below: DriveItem(ItemNumber(rawValue: 2), in: drive), by: ada, start: [1])),
             AnyCommand(EndPersonSession(PeopleTests.token(1), of: ada)),
             AnyCommand(SetPassword(PeopleTests.other, of: ada)),
             AnyCommand(ChangePerson(ada, changes)),
@@ -237,6 +241,8 @@ enum DriveSamples {
         return [
             CommandResult(CreatePerson.Outcome.personCreated),
             CommandResult(EndRows.Outcome.rowsEnded), CommandResult(DriveOutcome.itemChanged(item)),
+            CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
+            CommandResult(RevokeNestedLinks.Outcome.nestedLinksRevoked(next: [1])),
         ]
             + DriveRefusal.allCases.map { CommandResult(DriveOutcome.driveRefused($0)) }
     }
@@ -263,6 +269,7 @@ enum DriveSamples {
         AnyQuery(DriveLinkQuery(PeopleTests.token(3), in: ada.slot)),
         AnyQuery(DriveLinksQuery(to: deep, in: drive, for: ada)),
         AnyQuery(AllDriveLinksQuery(in: drive, for: ada)),
+        AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: drive), for: ada, start: [1])),
         AnyQuery(SecondFactorQuery(of: ada)), AnyQuery(TeamQuery(person("design"))),
         AnyQuery(TeamsQuery(after: person("design"))), AnyQuery(JobsQuery(of: ada)),
         AnyQuery(MountsQuery(of: ada)),
@@ -319,6 +326,7 @@ enum DriveSamples {
                 AnyQuery(DriveLinkQuery(PeopleTests.token(3), in: ada.slot)),
                 AnyQuery(DriveLinksQuery(to: path("Ä"), in: world.drive, for: ada)),
                 AnyQuery(AllDriveLinksQuery(in: world.drive, for: ada)),
+                AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
                 AnyQuery(SecondFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),

@@ -118,38 +118,6 @@ import Wire
                 == .driveRefused(.quotaExceeded))
     }
 
-    @Test func `older versions take as much as the files may, and the oldest make room`() throws {
-        let world = try DriveWorld(quotaBytes: 10)
-        for size in [6, 4, 5] as [UInt64] {
-            try world.change(world.put(path("a"), size: size))
-            world.group.pass(.seconds(60))
-        }
-        // Nobody loses what they overwrote an hour ago.
-        #expect(try world.send(world.put(path("a"), size: 1)) == .driveRefused(.trashFull))
-        try world.change(world.put(path("b"), size: 1))
-        world.group.pass(.seconds(86_400))
-        try world.group.open(client)
-        try world.change(world.put(path("a"), size: 1))
-        let versions = try world.ask(
-            FileVersionsQuery(of: path("a"), in: world.drive, for: ada)
-        ).found
-        #expect(versions?.map(\.file.head.size) == [5, 4])
-        #expect(try world.group.drive(world.drive)?.versionBytes == 9)
-    }
-
-    @Test func `files that come and go can't take more than the quota either`() throws {
-        let world = try DriveWorld(quotaBytes: 10)
-        for name in ["a", "b"] {
-            try world.change(world.put(path(name), size: 8))
-            try world.change(world.delete(path(name)))
-        }
-        #expect(try world.send(world.put(path("c"), size: 1)) == .driveRefused(.trashFull))
-        world.group.pass(.seconds(86_400))
-        try world.group.open(client)
-        try world.change(world.put(path("c"), size: 1))
-        #expect(try world.group.drive(world.drive)?.trashBytes == 8)
-    }
-
     @Test func `a folder goes far down, whatever its trash has`() throws {
         let world = try DriveWorld()
         let deep = Array(repeating: "x", count: 40).joined(separator: "/")

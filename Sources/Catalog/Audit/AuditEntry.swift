@@ -44,6 +44,7 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case linkCreated = 9
     case linkDeleted = 10
     case linkChanged = 11
+    case versionsDeleted = 21
     case signedIn = 32
     case passwordChanged = 33
     case personChanged = 34

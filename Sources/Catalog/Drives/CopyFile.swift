@@ -47,7 +47,10 @@ package struct CopyFile: DriveCommand {
             let access = try tree.access(of: self.subject, to: source.items)
         else { return .driveRefused(.noSuchItem) }
         guard !item.isFolder else { return .driveRefused(.wrongKind) }
-        guard let file = try tree.view.file(of: item, version: self.version, for: access) else {
+        guard
+            let file = try tree.view.file(
+                of: item, version: self.version, for: self.subject, with: access)
+        else {
             return .driveRefused(.noSuchItem)
         }
         let target = try tree.view.find(self.target)

@@ -53,6 +53,7 @@ package struct DeleteItem: DriveCommand {
             folders.removeLast()
         }
         let deleted = try tree.delete(top, in: folders, by: self.subject.person)
+        if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
         return try tree.changed(deleted, in: folders, for: self.subject, as: .deleted)
     }
 }

@@ -16,6 +16,11 @@ package struct Drive: Equatable, Sendable {
     package internal(set) var reservedBytes: UInt64 = 0
     /// Departures up to this change are forgotten. A reader that knows only older ones lists all again.
     package internal(set) var forgotten = VersionID(rawValue: 0)
+    /// A key in the drive's index by age. No short-lived version sorts before it, so eviction
+    /// skips protected rows only once. Empty: the start of the index.
+    var evictionCursor: [UInt8] = []
+    /// Files that editors have just given a backup name, the oldest first.
+    var backups: [AtomicSave.Backup] = []
 
     init(quotaBytes: UInt64?) { self.quotaBytes = quotaBytes }
 
@@ -30,21 +35,23 @@ package struct Drive: Equatable, Sendable {
 }
 
 extension Drive: WireMessage {
-    /// Version 2 adds the bytes of announced uploads at the end. A drive without any is written in version 1.
-    private static let versionWithReserved: UInt8 = 2
+    /// Version 2 added the bytes of announced uploads; version 3, the cursor and the backups.
+    private static let formatVersion: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.reservedBytes > 0 ? Self.versionWithReserved : 1)
+        writer.write(Self.formatVersion)
         writer.write(self.nextItem.rawValue)
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
         writer.write(self.trashBytes)
         writer.write(self.versionBytes)
         writer.write(self.forgotten.rawValue)
-        if self.reservedBytes > 0 { writer.write(self.reservedBytes) }
+        writer.write(self.reservedBytes)
+        writer.writeBytes(self.evictionCursor)
+        writer.writeMessages(self.backups)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: Self.versionWithReserved)
+        let version = try reader.readVersion(upTo: Self.formatVersion)
         self.nextItem = ItemNumber(rawValue: try reader.read())
         self.quotaBytes = try reader.readOptional { (reader) throws(FormatFault) in
             try reader.read()
@@ -52,6 +59,10 @@ extension Drive: WireMessage {
         self.trashBytes = try reader.read()
         self.versionBytes = try reader.read()
         self.forgotten = VersionID(rawValue: try reader.read())
-        if version >= Self.versionWithReserved { self.reservedBytes = try reader.read() }
+        if version >= 2 { self.reservedBytes = try reader.read() }
+        guard version >= 3 else { return }
+        self.evictionCursor = Array(
+            try reader.readBytes(field: "eviction cursor", limit: CatalogLimits.rowKeyBytes))
+        self.backups = try reader.readMessages(field: "backups", limit: AtomicSave.maxBackups)
     }
 }

@@ -78,7 +78,7 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case limitReached = 14
     /// The folder that an upload was meant for was deleted. Name another one.
     case folderGone = 16
-    /// Deleted files and older versions take all that they may, and are younger than a day.
+    /// The trash and old versions fill their allowance, and too little of them may be evicted yet.
     case trashFull = 15
 }
 

@@ -140,13 +140,6 @@ package struct Departure: Equatable, Sendable {
     package let change: VersionID
 }
 
-/// A version of a file that another took the place of.
-package struct FileVersion: Equatable, Sendable {
-    package let file: StoredFile
-    package let updatedBy: PersonName
-    package let replaced: Timestamp
-}
-
 extension CatalogKeys {
     static func drive(_ drive: BucketName) -> [UInt8] {
         Self.key(.drive) { $0.write(membersOf: drive) }
@@ -380,25 +373,5 @@ extension Departure: WireMessage {
         self.init(
             number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
             time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
-    }
-}
-
-extension FileVersion: WireMessage {
-    private static let formatVersion: UInt8 = 1
-
-    package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
-        writer.write(self.file.head)
-        writer.write(self.file.details)
-        writer.write(self.updatedBy)
-        writer.write(self.replaced)
-    }
-
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        try reader.readVersion(Self.formatVersion)
-        let head = try ObjectHead(from: &reader)
-        self.init(
-            file: StoredFile(head: head, details: try FileDetails(from: &reader)),
-            updatedBy: try PersonName(from: &reader), replaced: try reader.readTimestamp())
     }
 }

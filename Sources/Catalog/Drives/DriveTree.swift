@@ -16,6 +16,8 @@ final class DriveTree {
     private var isChanged = false
     private let folders: ChangedFolders
     private let grants: GrantCache
+    /// What is left of this entry's budget for `HistoryAllowance`.
+    var evictionRowsLeft = HistoryAllowance.maxRowsPerEntry
 
     /// Nil where there is no such drive. Commands get trees from `OpenEntry.tree`.
     init?(_ entry: OpenEntry, _ name: BucketName) throws(StoreFault) {
@@ -51,6 +53,8 @@ final class DriveTree {
     }
 
     var view: DriveView { DriveView(self.entry.view, self.name, self.folders, self.grants) }
+    var allowance: HistoryAllowance { HistoryAllowance(tree: self) }
+    var atomicSave: AtomicSave { AtomicSave(tree: self) }
 
     // MARK: Rights
 
@@ -125,7 +129,7 @@ final class DriveTree {
 
     /// Writes the rows that were left for the end of the entry.
     func finish() throws(StoreFault) {
-        try self.trimRemains()
+        try self.allowance.evict(toFit: 0)
         self.writeFolders()
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
         self.isChanged = false
@@ -293,30 +297,11 @@ final class DriveTree {
         guard let file = item.file else { return }
         let version = FileVersion(
             file: file, updatedBy: item.updatedBy, replaced: self.entry.now)
-        self.drive.versionBytes = self.drive.versionBytes.adding(Int64(clamping: file.head.size))
-        let key = CatalogKeys.fileVersion(file.head.version, of: item.number, in: self.name)
-        try self.entry.slotRows.add(FileVersionRows.self, key, version.encoded)
+        try self.allowance.evict(toFit: file.head.size)
+        try self.allowance.add(version, of: item.number)
     }
 
     // MARK: Deleting for good
-
-    /// What was deleted and replaced may take as much as the files. Beyond that the oldest goes, but nothing that is
-    /// younger than a day.
-    private func trimRemains() throws(StoreFault) {
-        // The sums of deleted folders are read from their rows.
-        if let quota = self.drive.quotaBytes, self.drive.remainsBytes > quota {
-            self.writeFolders()
-        }
-        for _ in 0..<CatalogLimits.remainsTrimmedPerEntry {
-            guard let quota = self.drive.quotaBytes, self.drive.remainsBytes > quota,
-                let row = try self.oldestRemains(), row.since + Self.safeAge <= self.entry.now,
-                let value = try self.entry.view.value(of: row.name)
-            else { return }
-            try row.name.section.finish(row.name.key, value, in: self.entry)
-        }
-    }
-
-    private static let safeAge: Duration = .seconds(86_400)
 
     /// Why the quota forbids a file of this size at a path; nil: it doesn't.
     ///
@@ -330,20 +315,7 @@ final class DriveTree {
             .adding(Int64(clamping: self.drive.reservedBytes)).adding(-Int64(clamping: reserved))
         if size > replaced, sum > quota { return .quotaExceeded }
         // What is replaced is kept, too.
-        guard self.drive.remainsBytes.adding(Int64(clamping: replaced)) > quota else { return nil }
-        // Something old makes room at the end of the entry.
-        let hasOld = try self.oldestRemains().map { $0.since + Self.safeAge <= self.entry.now }
-        return hasOld ?? true ? nil : .trashFull
-    }
-
-    private func oldestRemains() throws(StoreFault) -> (name: SlotRowName, since: Timestamp)? {
-        let cursor = self.entry.view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.remains(of: self.name)))
-        guard let row = try cursor.next() else { return nil }
-        do throws(FormatFault) {
-            let (name, since) = try CatalogKeys.remains(ofKey: row.key)
-            return (name, since)
-        } catch { throw .corrupt("\(Hex.encode(row.key)) names no row: \(error)") }
+        return try self.allowance.admits(replaced) ? nil : .trashFull
     }
 
     func delete(_ version: FileVersion, _ key: [UInt8]) throws(StoreFault) {
@@ -379,8 +351,7 @@ final class DriveTree {
     /// False where something is left.
     private func deleteContents(of item: Item, _ left: inout Int) throws(StoreFault) -> Bool {
         let (view, rows) = (self.entry.view, CatalogFamilies.rows)
-        let versions = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.fileVersions(of: item.number, in: self.name)))
+        let versions = self.view.versions(of: item.number)
         while let row = try versions.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1

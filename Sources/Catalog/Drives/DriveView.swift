@@ -198,13 +198,20 @@ package struct DriveView {
     /// The latest bytes of a file, or those of an older version. Nil where there are none that the person may
     /// read.
     func file(
-        of item: Item, version: VersionID?, for access: ItemAccess
+        of item: Item, version: VersionID?, for subject: Subject, with access: ItemAccess
     ) throws(StoreFault) -> StoredFile? {
         guard let latest = item.file else { return nil }
         guard let version, version != latest.head.version else { return latest }
         let key = CatalogKeys.fileVersion(version, of: item.number, in: self.name)
         let older = try self.view.row(CatalogFamilies.rows, key, as: FileVersion.self)
-        return older.flatMap { access.reaches(back: $0.replaced) ? $0.file : nil }
+        return older.flatMap { $0.isReadable(by: subject, with: access) ? $0.file : nil }
+    }
+
+    /// The rows of a file's old versions, the latest first.
+    func versions(of item: ItemNumber) -> any OrderedCursor {
+        self.view.scan(
+            CatalogFamilies.rows,
+            KeyRange(prefix: CatalogKeys.fileVersions(of: item, in: self.name)))
     }
 }
 

@@ -11,15 +11,21 @@ package struct FileVersionsQuery: Query {
     package let path: ItemPath
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
+    /// Whether each version has its `readers`, for a move to another drive.
+    package let includesReaders: Bool
+
+    /// Rows that one answer examines, hidden versions included.
+    private static let maxRows = 4 * CatalogLimits.listPage
 
     package init(
         of path: ItemPath, in drive: BucketName, for subject: some SubjectConvertible,
-        limit: Int = CatalogLimits.listPage
+        limit: Int = CatalogLimits.listPage, includesReaders: Bool = false
     ) {
         self.drive = drive
         self.subject = subject.subject
         self.path = path
         self.limit = limit
+        self.includesReaders = includesReaders
     }
 
     package var slot: Slot? { self.drive.slot }
@@ -32,17 +38,50 @@ package struct FileVersionsQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access)
         else { return .absent }
-        let prefix = CatalogKeys.fileVersions(of: item.number, in: self.drive)
-        let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+        let cursor = drive.versions(of: item.number)
         var versions: [FileVersion] = []
-        while versions.count < self.limit, let row = try cursor.next() {
+        for _ in 0..<Self.maxRows {
+            guard versions.count < self.limit, let row = try cursor.next() else { break }
             let version: FileVersion = try CatalogView.decode(
                 row.value, of: CatalogFamilies.rows, row.key)
-            // The earlier ones are older still.
-            guard access.reaches(back: version.replaced) else { break }
-            versions.append(version)
+            if version.isReadable(by: self.subject, with: access) { versions.append(version) }
+        }
+        guard self.includesReaders, !versions.isEmpty else { return .found(versions) }
+        let others = try self.otherReaders(of: found.items, in: drive, ownedBy: owner)
+        for index in versions.indices where versions[index].readers.isEmpty {
+            let replaced = versions[index].replaced
+            versions[index].readers =
+                [self.subject.person]
+                + others.filter { $0.access.reaches(back: replaced) }.map(\.name)
         }
         return .found(versions)
+    }
+
+    /// The owner and the recipients of shares who may read a file, apart from the subject.
+    ///
+    /// - Parameter items: The folders above the file, from the root down, and the file.
+    private func otherReaders(
+        of items: [Item], in drive: DriveView, ownedBy owner: OwnerID
+    ) throws(StoreFault) -> [(name: PersonName, access: ItemAccess)] {
+        var names = PersonName(owner.text).map { [$0] } ?? []
+        for item in items {
+            let prefix = CatalogKeys.grants(on: item.number, in: self.drive)
+            let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
+            while names.count < FileVersion.maxReaders - 1, let row = try cursor.next() {
+                let name: PersonName
+                do throws(FormatFault) { name = try CatalogKeys.grant(ofKey: row.key).1 } catch {
+                    throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)")
+                }
+                if !names.contains(name) { names.append(name) }
+            }
+        }
+        var readers: [(name: PersonName, access: ItemAccess)] = []
+        for name in names where name != self.subject.person {
+            if let access = try drive.access(of: Subject(name), to: items, ownedBy: owner) {
+                readers.append((name, access))
+            }
+        }
+        return readers
     }
 
     package static func write(_ answer: [FileVersion], into writer: inout ByteWriter) {
@@ -62,6 +101,7 @@ extension FileVersionsQuery: WireMessage {
         writer.write(self.subject)
         writer.write(self.path)
         writer.write(UInt32(self.limit))
+        writer.write(self.includesReaders)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -70,6 +110,7 @@ extension FileVersionsQuery: WireMessage {
         let path = try ItemPath(from: &reader)
         self.init(
             of: path, in: drive, for: subject,
-            limit: try reader.readPageLimit(CatalogLimits.listPage))
+            limit: try reader.readPageLimit(CatalogLimits.listPage),
+            includesReaders: try reader.readBool())
     }
 }

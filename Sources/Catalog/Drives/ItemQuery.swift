@@ -36,7 +36,7 @@ package struct ItemQuery: Query {
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access)
         else { return .absent }
-        let file = try drive.file(of: item, version: self.version, for: access)
+        let file = try drive.file(of: item, version: self.version, for: self.subject, with: access)
         guard file != nil || self.version == nil else { return .absent }
         var object: FoundObject?
         if self.withManifest, let file {

@@ -14,7 +14,7 @@ package struct MoveItem: DriveCommand {
     /// Begins at `ItemNumber.none` for another name in the folder that the item is in at that moment.
     package let target: ItemPath
     package let makesFolders: Bool
-    /// Whether a file that has the target's path is deleted first.
+    /// Whether a file at the target gets the source's content as a new version: see `AtomicSave`.
     package let replaces: Bool
     /// Of the source.
     package let precondition: ItemPrecondition
@@ -51,6 +51,11 @@ package struct MoveItem: DriveCommand {
         if let refusal = try self.refusal(for: target, of: item, source, tree) {
             return .driveRefused(refusal)
         }
+        if source.isPresent,
+            let outcome = try tree.atomicSave.replace(target, with: item, by: self.subject)
+        {
+            return outcome
+        }
         return try self.move(item, from: source, to: target, tree)
     }
 
@@ -66,7 +71,9 @@ package struct MoveItem: DriveCommand {
             guard target.isPresent else { return .noSuchItem }
             let isSame = present.number == item.number
             // The same name in other letters is the only thing that such a move can change.
-            if !isSame, !self.replaces || present.isFolder || item.isFolder { return .nameTaken }
+            let mayReplace =
+                self.replaces && source.isPresent && !present.isFolder && !item.isFolder
+            if !isSame, !mayReplace { return .nameTaken }
             if isSame, name == item.name { return nil }
         } else if let refusal = target.refusalToCreate(makesFolders: self.makesFolders) {
             return refusal
@@ -84,11 +91,8 @@ package struct MoveItem: DriveCommand {
         _ item: Item, from source: FoundPath, to target: FoundPath, _ tree: DriveTree
     ) throws(StoreFault) -> DriveOutcome {
         guard let name = self.target.names.last else { brokenInvariant("refused before") }
-        if let replaced = target.item, replaced.number != item.number {
-            try tree.delete(replaced, in: target.folders, by: self.subject.person)
-        }
+        tree.takeOut(item, of: source.folders)
         // Each change writes the folders above it, so they are read again.
-        tree.takeOut(item, of: try tree.view.find(self.source).folders)
         let above = try tree.view.find(
             ItemPath(from: target.folders[target.folders.count - 1].number))
         guard let folder = above.item else { brokenInvariant("the folder was found before") }
@@ -107,6 +111,7 @@ package struct MoveItem: DriveCommand {
         }
         moved.change(by: self.subject.person, tree.entry)
         try tree.write(moved, from: item)
+        tree.atomicSave.noteRename(of: item, to: moved)
         let marked = tree.mark(folders, FolderDifference(of: moved, isAdded: true))
         return try tree.changed(moved, in: marked, for: self.subject, as: .moved)
     }

@@ -14,6 +14,8 @@ package struct PutFile: DriveCommand {
     package let file: NewFile
     package let content: FileContent
     package let precondition: ItemPrecondition
+    /// If set, the content becomes an old version of the file, not its current one.
+    package var imported: ImportedVersion?
 
     package init(
         _ file: NewFile, _ content: FileContent, to path: ItemPath, in drive: BucketName,
@@ -50,11 +52,7 @@ package struct PutFile: DriveCommand {
         } else if let refusal = try self.refusal(for: found, in: tree) {
             return .driveRefused(refusal)
         }
-        var held: UInt64 = 0
-        if case .upload(let id, _, _, _) = self.content {
-            held = try entry.view.heldBytes(of: UploadName(bucket: self.drive, id: id))
-        }
-        if let refusal = try tree.refusal(ofSize: self.file.size, at: found, reserved: held) {
+        if let refusal = try self.refusalOfSize(at: found, in: tree) {
             return .driveRefused(refusal)
         }
         let manifest: ManifestID
@@ -94,7 +92,19 @@ package struct PutFile: DriveCommand {
             let name = UploadName(bucket: self.drive, id: upload.id)
             try entry.uploads.remember(stored.head, of: upload, in: name)
         }
+        if let imported { return try imported.store(stored, at: found, in: tree, by: self.subject) }
         return try tree.store(stored, at: found, self.missingFolders, by: self.subject)
+    }
+
+    private func refusalOfSize(
+        at found: FoundPath, in tree: DriveTree
+    ) throws(StoreFault) -> DriveRefusal? {
+        if let imported { return try imported.refusal(ofSize: self.file.size, at: found, in: tree) }
+        var held: UInt64 = 0
+        if case .upload(let id, _, _, _) = self.content {
+            held = try tree.entry.view.heldBytes(of: UploadName(bucket: self.drive, id: id))
+        }
+        return try tree.refusal(ofSize: self.file.size, at: found, reserved: held)
     }
 
     private func refusal(
@@ -204,6 +214,9 @@ extension DriveTree {
             self.mark(found.folders, FolderDifference(from: before.bytes, to: item.bytes))
             return try self.changed(item, in: found.folders, for: subject, as: .changed)
         }
+        if number == nil, let original = try self.atomicSave.reclaim(found, by: subject) {
+            return try self.store(file, at: original, missingFolders, by: subject)
+        }
         guard let name = found.missing.last else {
             brokenInvariant("a path without an item lacks a name")
         }
@@ -233,6 +246,7 @@ extension PutFile: WireMessage {
         writer.write(self.precondition)
         writer.write(self.file)
         writer.write(self.content)
+        writer.writeOptionalMessage(self.imported)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -248,6 +262,7 @@ extension PutFile: WireMessage {
         self.init(
             file, content, to: path, in: drive, by: subject, missingFolders: missingFolders,
             precondition: precondition)
+        self.imported = try reader.readOptionalMessage()
     }
 }
 

@@ -115,8 +115,6 @@ package enum CatalogLimits {
     package static let departureLifetime: Duration = .seconds(90 * 86_400)
     /// Expired rows that one command handles.
     package static let endingsPerCommand = 64
-    /// Deleted items and older versions that one entry removes from a drive that has too many.
-    package static let remainsTrimmedPerEntry = 16
     /// People who may have a role on one item.
     package static let grantsPerItem = 1_000
     package static let linksPerItem = 100

@@ -84,6 +84,7 @@ enum CommandTable {
         DeleteItem.self,
         PurgeItem.self,
         EmptyTrash.self,
+        DeleteFileVersions.self,
         SetQuota.self,
         CreateDrive.self,
         HandOverDrive.self,
@@ -100,6 +101,7 @@ enum CommandTable {
         SetMounts.self,
         CreateDriveLink.self,
         DeleteDriveLink.self,
+        RevokeNestedLinks.self,
         CountDownload.self,
         ChangeDriveLink.self,
 

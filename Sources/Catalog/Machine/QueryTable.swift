@@ -51,6 +51,7 @@ enum QueryTable {
         DriveLinkQuery.self,
         DriveLinksQuery.self,
         AllDriveLinksQuery.self,
+        NestedLinksQuery.self,
 
         // Uploads.
         UploadQuery.self,

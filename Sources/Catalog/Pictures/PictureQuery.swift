@@ -31,7 +31,8 @@ package struct PictureQuery: Query {
         guard let item = found.item,
             let access = try drive.access(of: self.subject, to: found.items, ownedBy: owner),
             found.isVisible(with: access),
-            let file = try drive.file(of: item, version: self.version, for: access)
+            let file = try drive.file(
+                of: item, version: self.version, for: self.subject, with: access)
         else { return .absent }
         let row = try view.row(
             CatalogFamilies.rows,

@@ -32,14 +32,19 @@ extension CatalogView {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var links: [DriveLink] = []
         while links.count < limit, let row = try cursor.next() {
-            guard let token = SessionToken(sha256: Array(row.key.suffix(SessionToken.bytes))),
-                let link = try self.row(
-                    CatalogFamilies.rows, CatalogKeys.driveLink(token, in: drive.slot),
-                    as: DriveLink.self)
-            else { throw .corrupt("a link in \(drive) is indexed and not there") }
-            links.append(link)
+            links.append(try self.link(indexedAs: row.key, in: drive))
         }
         return links
+    }
+
+    /// The link that a key of the index by item names.
+    func link(indexedAs key: [UInt8], in drive: BucketName) throws(StoreFault) -> DriveLink {
+        guard let token = SessionToken(sha256: Array(key.suffix(SessionToken.bytes))),
+            let link = try self.row(
+                CatalogFamilies.rows, CatalogKeys.driveLink(token, in: drive.slot),
+                as: DriveLink.self)
+        else { throw .corrupt("a link in \(drive) is indexed and not there") }
+        return link
     }
 
     /// People with a job of which nothing was written down since a time: its edge has died.

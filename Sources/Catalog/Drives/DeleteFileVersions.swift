@@ -1,0 +1,127 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Permanently deletes old versions of a file, the latest first. Only managers may.
+///
+/// Versions from before the manager got access to the file stay.
+package struct DeleteFileVersions: Command {
+    package static let rules = CommandRules(tag: 221, scope: .dataGroups, proposer: .anyNode)
+
+    /// Rows that one command may read and write for its versions.
+    private static let maxRows = 1_024
+
+    package let drive: BucketName
+    package let subject: Subject
+    package let path: ItemPath
+    /// The IDs of the versions to delete. The current version is never deleted.
+    package let versions: ClosedRange<VersionID>
+
+    package init(
+        _ versions: ClosedRange<VersionID>, of path: ItemPath, in drive: BucketName,
+        by subject: some SubjectConvertible
+    ) {
+        self.drive = drive
+        self.subject = subject.subject
+        self.path = path
+        self.versions = versions
+    }
+
+    package enum Outcome: CommandOutcome {
+        /// - `next`: the latest version that is still to be examined, or `nil` if none is.
+        case fileVersionsDeleted(count: UInt32, next: VersionID?)
+        case driveRefused(DriveRefusal)
+    }
+
+    package var slot: Slot? { self.drive.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+        guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
+        let found = try tree.view.find(self.path)
+        guard let item = found.item,
+            let access = try tree.access(of: self.subject, to: found.items),
+            found.isVisible(with: access)
+        else { return .driveRefused(.noSuchItem) }
+        guard access.role >= .manager else { return .driveRefused(.forbidden) }
+        guard !item.isFolder else { return .driveRefused(.wrongKind) }
+        let cursor = tree.view.versions(of: item.number)
+        cursor.seek(
+            CatalogKeys.fileVersion(self.versions.upperBound, of: item.number, in: self.drive))
+        var (count, rowsLeft) = (UInt32(0), Self.maxRows)
+        var next: VersionID?
+        while let row = try cursor.next() {
+            let version: FileVersion = try CatalogView.decode(
+                row.value, of: CatalogFamilies.rows, row.key)
+            guard self.versions.contains(version.file.head.version) else { break }
+            guard rowsLeft > 0 else {
+                next = version.file.head.version
+                break
+            }
+            rowsLeft -= version.rowsToDelete
+            // Hidden versions from another drive use this drive's allowance, so they go too.
+            guard
+                access.reaches(back: version.replaced)
+                    || version.isReadable(by: self.subject, with: access)
+            else { continue }
+            try tree.delete(version, row.key)
+            count += 1
+        }
+        if count > 0 {
+            try entry.audit(
+                .versionsDeleted, by: self.subject, item: item.number, name: tree.title(of: item),
+                in: self.drive, count: count)
+        }
+        return .fileVersionsDeleted(count: count, next: next)
+    }
+}
+
+extension DeleteFileVersions: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.drive)
+        writer.write(self.subject)
+        writer.write(self.path)
+        writer.write(self.versions.lowerBound.rawValue)
+        writer.write(self.versions.upperBound.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatFault) {
+        let drive = try BucketName(from: &reader)
+        let subject = try Subject(from: &reader)
+        let path = try ItemPath(from: &reader)
+        let at = reader.offset
+        let oldest = VersionID(rawValue: try reader.read())
+        let latest = VersionID(rawValue: try reader.read())
+        guard oldest <= latest else { throw .invalid(field: "versions", offset: at) }
+        self.init(oldest...latest, of: path, in: drive, by: subject)
+    }
+}
+
+extension DeleteFileVersions.Outcome {
+    package func encode(into writer: inout ByteWriter) {
+        switch self {
+        case .fileVersionsDeleted(let count, let next):
+            writer.write(tag: 221) {
+                $0.write(count)
+                $0.writeOptional(next) { $0.write($1.rawValue) }
+            }
+        case .driveRefused(let refusal): DriveOutcome.driveRefused(refusal).encode(into: &writer)
+        }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatFault) {
+        switch try reader.read(UInt8.self) {
+        case 221:
+            self = .fileVersionsDeleted(
+                count: try reader.read(),
+                next: try reader.readOptional { (reader) throws(FormatFault) in
+                    VersionID(rawValue: try reader.read())
+                })
+        case 85:
+            guard let refusal = DriveRefusal(rawValue: try reader.read()) else {
+                throw reader.unknownOutcome
+            }
+            self = .driveRefused(refusal)
+        default: throw reader.unknownOutcome
+        }
+    }
+}

@@ -1,0 +1,280 @@
+import Catalog
+import CatalogNames
+import OrderedStorage
+import Primitives
+import Testing
+import Wire
+
+extension DriveWorld {
+    fileprivate func pass(days: Int64) throws {
+        self.group.pass(.seconds(days * 86_400))
+        try self.group.open(client)
+    }
+
+    fileprivate func save(_ name: String, _ sizes: UInt64...) throws {
+        for size in sizes {
+            self.group.pass(.seconds(1))
+            try self.change(self.put(path(name), size: size, makesFolders: true))
+        }
+    }
+
+    fileprivate func versions(_ name: String, for subject: Subject = Subject(ada)) throws
+        -> [UInt64]?
+    {
+        try self.ask(FileVersionsQuery(of: path(name), in: self.drive, for: subject)).found?
+            .map(\.file.head.size)
+    }
+
+    fileprivate func trash() throws -> [String]? {
+        try self.ask(TrashQuery(of: self.drive, for: ada)).found?.items.map(\.item.name.description)
+    }
+}
+
+@Suite struct HistoryAllowanceTests {
+    @Test func `a flood of saves evicts only short-lived versions`() throws {
+        let world = try DriveWorld(quotaBytes: 1_000)
+        try world.save("old", 200)
+        try world.change(world.delete(path("old")))
+        try world.save("a", 300)
+        try world.pass(days: 1)
+        for _ in 0..<50 { try world.save("a", 100) }
+        #expect(try world.versions("a") == [100, 100, 100, 100, 100, 300])
+        #expect(try world.trash() == ["old"])
+    }
+
+    @Test func `short-lived versions go before older ones that may go too`() throws {
+        let world = try DriveWorld(quotaBytes: 10)
+        try world.save("a", 5)
+        try world.pass(days: 1)
+        try world.save("a", 4)
+        try world.pass(days: 8)
+        try world.save("b", 3, 2, 1, 1)
+        #expect(try world.versions("a") == [5])
+        #expect(try world.versions("b") == [1, 2])
+    }
+
+    @Test(arguments: [true, false])
+    func `trash and long-lived versions are safe for seven days`(isTrash: Bool) throws {
+        let world = try DriveWorld(quotaBytes: 10)
+        try world.save("good", 8)
+        try world.pass(days: 1)
+        if isTrash {
+            try world.change(world.delete(path("good")))
+        } else {
+            try world.save("good", 0)
+        }
+        try world.save("a", 1, 4)
+        try world.pass(days: 6)
+        // Evicting the one short-lived byte wouldn't be enough, so it stays too.
+        #expect(try world.send(world.put(path("a"))) == .driveRefused(.trashFull))
+        #expect(try world.versions("a") == [1])
+        try world.pass(days: 1)
+        try world.save("a", 3)
+        let drive = unwrap(try world.group.drive(world.drive))
+        #expect(drive.trashBytes == 0 && drive.versionBytes == 4)
+    }
+
+    @Test func `files that come and go can't take more than twice the allowance`() throws {
+        let world = try DriveWorld(quotaBytes: 10)
+        for name in ["a", "b"] {
+            try world.save(name, 8)
+            try world.change(world.delete(path(name)))
+        }
+        #expect(try world.send(world.put(path("c"), size: 1)) == .driveRefused(.trashFull))
+    }
+
+    @Test func `eviction gets past more protected rows than one entry reads`() throws {
+        let world = try DriveWorld(quotaBytes: 10)
+        for start in stride(from: 0, to: 1_100, by: 100) {
+            let commands = (start..<start + 100).flatMap {
+                [
+                    AnyCommand(world.makeFolder(path("\($0)"))),
+                    AnyCommand(world.delete(path("\($0)"))),
+                ]
+            }
+            try world.group.apply(commands.map { world.group.command($0) })
+        }
+        for _ in 0..<8 { try world.save("a", 4) }
+        #expect(try world.versions("a") == [4, 4])
+    }
+
+    @Test func `versions of a drive in the first row format are evicted too`() throws {
+        let world = try DriveWorld(quotaBytes: 10)
+        try world.save("a", 5, 4, 3)
+        let row = unwrap(try world.group.drive(world.drive)).encoded
+        let cursor = world.group.store.scan(CatalogFamilies.rows, KeyRange(prefix: [0x49]))
+        var batch = WriteBatch()
+        // The next item, the optional quota, trash, versions and the forgotten change.
+        batch.put(CatalogFamilies.rows, unwrap(try cursor.next()).key, [1] + row[1...41])
+        try world.group.store.write(batch, .unlogged)
+        try world.save("a", 2)
+        #expect(try world.versions("a") == [3, 4])
+    }
+
+    @Test func `a manager deletes the versions since their share, in pieces`() throws {
+        let (world, bob) = (try DriveWorld(), person("bob"))
+        try world.save("a", 7, 1)
+        world.group.pass(.seconds(1))
+        try world.change(SetGrant(.editor, to: bob, on: path("a"), in: world.drive, by: ada))
+        for _ in 0..<100 { try world.save("a", 1) }
+        func delete(upTo latest: VersionID) throws -> DeleteFileVersions.Outcome {
+            try world.send(
+                DeleteFileVersions(
+                    VersionID(rawValue: 0)...latest, of: path("a"), in: world.drive, by: bob))
+        }
+        #expect(try delete(upTo: VersionID(rawValue: .max)) == .driveRefused(.forbidden))
+        try world.change(SetGrant(.manager, to: bob, on: path("a"), in: world.drive, by: ada))
+        guard
+            case .fileVersionsDeleted(let count, let next?) = try delete(
+                upTo: VersionID(rawValue: .max))
+        else { throw DriveWorld.Refused() }
+        #expect(try delete(upTo: next) == .fileVersionsDeleted(count: 100 - count, next: nil))
+        // S3's command finds no bucket in a drive.
+        #expect(
+            try world.send(DeleteVersion(bucket: world.drive, key: key("a"), version: .null))
+                == .noSuchBucket)
+        #expect(try world.versions("a") == [7])
+        #expect(try world.group.drive(world.drive)?.versionBytes == 7)
+        #expect(try world.group.manifestCount(of: world.drive) == 2)
+    }
+}
+
+@Suite struct AtomicSaveTests {
+    enum Editor: CaseIterable {
+        case movesOver, createsEmptyFirst, word, vim
+    }
+
+    @Test(arguments: Editor.allCases)
+    func `every save is a version of the same file, and leaves no trash`(editor: Editor) throws {
+        let world = try DriveWorld(quotaBytes: 1_000)
+        let original = try world.change(world.put(path("d/doc"), size: 100, makesFolders: true))
+            .item
+        func move(_ source: String, _ target: String) throws {
+            try world.change(world.move(path(source), to: path(target), replaces: true))
+        }
+        for size in 101...115 as ClosedRange<UInt64> {
+            switch editor {
+            case .movesOver, .createsEmptyFirst:
+                if editor == .createsEmptyFirst { try world.save("new", 0) }
+                try world.save("new", size)
+                try move("new", "d/doc")
+            case .word:
+                try world.save("d/~WRD1.tmp", size)
+                try move("d/doc", "d/~WRL2.TMP")
+                try move("d/~WRD1.tmp", "d/doc")
+                try world.change(world.delete(path("d/~WRL2.TMP")))
+            case .vim:
+                try move("d/doc", "d/doc~")
+                try world.save("d/doc", size)
+                #expect(try world.item(path("d/doc~"))?.bytes == size - 1)
+                try world.change(world.delete(path("d/doc~")))
+            }
+        }
+        try world.endRows()
+        #expect(try world.item(path("d/doc"))?.number == original.number)
+        #expect(try world.versions("d/doc") == Array((106...114 as ClosedRange<UInt64>).reversed()))
+        #expect(try world.trash() == [])
+        let sums = unwrap(try world.item(path(""))?.sums)
+        #expect(sums.bytes == 115 && sums.files == 1)
+        #expect(try world.group.manifestCount(of: world.drive) == 10)
+    }
+
+    @Test(arguments: ["version", "share", "link", "age"])
+    func `a source with something of its own goes to the trash with it`(what: String) throws {
+        let world = try DriveWorld()
+        try world.save("doc", 1)
+        try world.save("new", 2)
+        switch what {
+        case "version": try world.save("new", 2)
+        case "share":
+            try world.change(
+                SetGrant(.viewer, to: person("bob"), on: path("new"), in: world.drive, by: ada))
+        case "link":
+            try world.change(
+                CreateDriveLink(PeopleTests.token(1), to: path("new"), in: world.drive, by: ada))
+        default: try world.pass(days: 1)
+        }
+        let saved = try world.change(world.move(path("new"), to: path("doc"), replaces: true))
+        #expect(saved.item.bytes == 2)
+        #expect(try world.versions("doc") == [1])
+        #expect(try world.trash() == ["new"])
+    }
+
+    @Test(arguments: ["other name", "too late", "other user"])
+    func `a new file doesn't take over one that was renamed on purpose`(how: String) throws {
+        let (world, bob) = (try DriveWorld(), person("bob"))
+        try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
+        let original = try world.change(world.put(path("doc"))).item
+        let name = how == "other name" ? "doc.old" : "doc~"
+        try world.change(world.move(path("doc"), to: path(name)))
+        if how == "too late" { world.group.pass(.seconds(60)) }
+        try world.change(world.put(path("doc"), by: how == "other user" ? bob : ada))
+        #expect(try world.item(path(name))?.number == original.number)
+    }
+}
+
+@Suite struct MoveBetweenDrivesTests {
+    @Test func `an imported version is stored once, and only its former readers see it`() throws {
+        let (source, target) = (try DriveWorld(), try DriveWorld(quotaBytes: 6))
+        let (bob, eve, team) = (person("bob"), person("eve"), person("crew"))
+        try source.save("d/a", 1, 2)
+        source.group.pass(.seconds(1))
+        try source.change(SetGrant(.viewer, to: team, on: path("d"), in: source.drive, by: ada))
+        try source.change(SetGrant(.uploader, to: eve, on: path("d"), in: source.drive, by: ada))
+        try source.save("d/a", 3)
+        let versions = unwrap(
+            try source.ask(
+                FileVersionsQuery(
+                    of: path("d/a"), in: source.drive, for: ada, includesReaders: true)
+            ).found)
+        for user in [bob, eve] {
+            try target.change(SetGrant(.manager, to: user, on: path(""), in: target.drive, by: ada))
+        }
+        try target.save("a", 3)
+        func put(_ rank: UInt16, size: UInt64) -> PutFile {
+            var put = target.put(path("a"), size: size)
+            put.imported = ImportedVersion(versions[Int(rank) % 2], rank: rank)
+            return put
+        }
+        try target.change(put(0, size: 2))
+        try target.change(put(1, size: 1))
+        #expect(try target.send(put(1, size: 1)) == .driveRefused(.nameTaken))
+        #expect(try target.send(put(2, size: 4)) == .driveRefused(.trashFull))
+        try target.save("a", 1)
+
+        var (member, link) = (Subject(bob), Subject(ada))
+        member.teams = [Membership(.viewer, in: team)]
+        link.scope = AccessScope(.viewer, on: DriveItem(.root, in: target.drive))
+        #expect(try target.versions("a") == [3, 2, 1])
+        #expect(try target.versions("a", for: member) == [3, 2])
+        for stranger in [Subject(bob), Subject(eve), link] {
+            #expect(try target.versions("a", for: stranger) == [3])
+        }
+    }
+
+    @Test func `links below a moved folder are revoked page by page, and no others`() throws {
+        let world = try DriveWorld()
+        for number in 0..<250 {
+            let name = "\(number % 2 == 0 ? "moved/deep" : "stays")/\(number)"
+            try world.save(name, 1)
+            try world.change(
+                CreateDriveLink(
+                    PeopleTests.token(UInt8(number)), to: path(name), in: world.drive, by: ada))
+        }
+        let moved = DriveItem(unwrap(try world.item(path("moved"))).number, in: world.drive)
+        #expect(try world.send(RevokeNestedLinks(below: moved, by: ada)) == .forbidden)
+        try world.change(world.delete(path("moved")))
+        #expect(try world.send(RevokeNestedLinks(below: moved, by: person("bob"))) == .forbidden)
+        var (start, pages) = ([UInt8](), 0)
+        repeat {
+            let outcome = try world.send(RevokeNestedLinks(below: moved, by: ada, start: start))
+            guard case .nestedLinksRevoked(let next) = outcome else { throw DriveWorld.Refused() }
+            (start, pages) = (next, pages + 1)
+        } while !start.isEmpty
+        #expect(pages > 1)
+        for number in 0..<250 {
+            let link = DriveLinkQuery(PeopleTests.token(UInt8(number)), in: ada.slot)
+            #expect(try (world.ask(link).found == nil) == (number % 2 == 0))
+        }
+    }
+}
