@@ -536,6 +536,9 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     patch:
       summary: Rename or move. A folder moves with everything below it, also to another drive
+      description: >
+        A file that is replaced keeps its id, versions, shares and links. The source goes to the trash if it has any of
+        its own. In a move to another drive, files get new ids, their versions travel along, and links are revoked.
       parameters:
         - {$ref: "#/components/parameters/ifMatch"}
         - {$ref: "#/components/parameters/prefer"}
@@ -550,7 +553,7 @@ paths:
                 parent_id: {type: string, nullable: true, description: The new folder}
                 path: {type: string, nullable: true, description: The new path, in place of both}
                 parents: {type: boolean, nullable: true, description: Make folders that are missing}
-                replace: {type: boolean, nullable: true, description: Move a file that has the new path to the trash}
+                replace: {type: boolean, nullable: true, description: A file that has the new path gets the content as a new version}
       responses:
         "200": {$ref: "#/components/responses/File"}
         "202": {$ref: "#/components/responses/Job"}
@@ -566,7 +569,9 @@ paths:
     post:
       summary: Delete, move and restore many files in one request
       description: >
-        Each change succeeds or fails by itself, in no order. If one of them makes no sense, the whole request is refused.
+        Each change succeeds or fails by itself. If one of them makes no sense, the whole request is refused.
+        Neighbouring changes with the same action run in no order; otherwise the order holds. All restores run with the
+        first one, folders before what was in them.
       requestBody:
         required: true
         content:
@@ -592,7 +597,7 @@ paths:
                       parent_id: {type: string, nullable: true, description: "For `move` and `copy`: a folder of the same drive"}
                       name: {type: string, nullable: true, description: "For `move` and `copy`: the name there, also if it stays"}
                       path: {type: string, nullable: true, description: "The new path, in place of both"}
-                      replace: {type: boolean, nullable: true, description: Move a file that has the new path to the trash}
+                      replace: {type: boolean, nullable: true, description: A file that has the new path gets the content as a new version}
       responses:
         "200":
           description: What became of each change, in the order of the request
@@ -683,6 +688,22 @@ paths:
                         uploaded_at: {type: string, format: date-time}
                         replaced_at: {type: string, format: date-time}
         default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Permanently delete all old versions of a file. Needs the manager role and a recent sign-in
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "204": {description: Only the current version is left}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/versions/{version}:
+    delete:
+      summary: Permanently delete an old version. Needs the manager role and a recent sign-in
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: version, in: path, required: true, schema: {type: string}}
+      responses:
+        "204": {description: The version is deleted}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/versions/{version}/restore:
     post:
       summary: Make the bytes of a version the latest again
@@ -723,6 +744,31 @@ paths:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
         "204": {description: Every edge refuses the person from now on}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/files/{id}/nested-links:
+    get:
+      summary: The links to an item and to everything below it, which a move to another drive revokes. For editors
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+      responses:
+        "200":
+          description: Their number. Managers also get the first 100, except those to items in the trash
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [count, links]
+                properties:
+                  count: {type: integer}
+                  links:
+                    type: array
+                    items:
+                      allOf:
+                        - {$ref: "#/components/schemas/LinkSettings"}
+                        - type: object
+                          required: [file]
+                          properties:
+                            file: {$ref: "#/components/schemas/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/links:
     parameters:
@@ -1242,7 +1288,7 @@ paths:
                             [read, created, changed, moved, deleted, deletedForGood, shared, unshared, linkCreated,
                              linkDeleted, linkChanged, signedIn, passwordChanged, personChanged, personRemoved,
                              secondFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
-                             memberRemoved, driveTransferred]
+                             memberRemoved, driveTransferred, versionsDeleted]
                         username: {type: string}
                         name: {type: string, description: Of the file or account, as it was then}
                         changes:

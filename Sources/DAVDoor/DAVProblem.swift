@@ -53,8 +53,8 @@ package struct DAVProblem: Error, Equatable {
         case .trashFull:
             self.init(
                 .insufficientStorage,
-                "Deleted files and older versions take all the room that they may. Delete some of "
-                    + "them for good", condition: "quota-not-exceeded")
+                "The trash and old versions have filled their space. Empty the trash or delete "
+                    + "old versions", condition: "quota-not-exceeded")
         case .isRoot: self.init(.forbidden, "A drive itself can't be moved or deleted")
         case .forbidden, .isOwner, .notDeleted:
             self.init(

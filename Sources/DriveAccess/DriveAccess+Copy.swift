@@ -45,7 +45,8 @@ extension DriveAccess {
     }
 
     /// Moves an item to another drive. It is copied there, and goes to the trash of its drive when all of it is there,
-    /// and nothing of it has changed meanwhile.
+    /// and nothing of it has changed meanwhile. Versions travel along, and links are revoked. A file that is
+    /// replaced gets only the current content.
     package func move(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
     ) async throws(DriveFault) -> LocatedItem {
@@ -55,12 +56,77 @@ extension DriveAccess {
             return try await self.finish(copy, of: source, isMove: true, on: loop)
         }
         let file = try await self.copy(file: source.item, copy, on: loop, stepTimeout: stepTimeout)
+        let original = DriveItem(source.item.number, in: copy.sourceDrive)
+        if file.item.created == file.item.updated {
+            try await self.copyVersions(
+                of: original, to: DriveItem(file.item.number, in: copy.targetDrive),
+                by: LiveSubject(copy.subject, self), on: loop, stepTimeout: stepTimeout)
+        }
+        try await self.deleteMoved(
+            original, unchangedSince: source.item.change, by: copy.subject,
+            stepTimeout: stepTimeout)
+        return file
+    }
+
+    /// Gives a file's copy in another drive the old versions that the mover may read, the latest
+    /// first, until that drive's allowance is full. The source keeps all of them.
+    func copyVersions(
+        of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop,
+        stepTimeout: Duration
+    ) async throws(DriveFault) {
+        let path = ItemPath(from: source.number)
+        var subject = try await mover.current(deadline: loop.now + stepTimeout)
+        let versions = try await self.ask(
+            FileVersionsQuery(of: path, in: source.drive, for: subject, includesReaders: true),
+            deadline: loop.now + stepTimeout)
+        for (rank, version) in versions.enumerated() {
+            subject = try await mover.current(deadline: loop.now + stepTimeout)
+            var upload = Upload(to: ItemPath(from: target.number), in: target.drive, by: subject)
+            upload.details = version.file.details
+            upload.imported = ImportedVersion(version, rank: UInt16(rank))
+            let found: FoundItem
+            do throws(DriveFault) {
+                found = try await self.find(
+                    path, version: version.file.head.version, in: source.drive, for: subject,
+                    withBytes: true, deadline: loop.now + stepTimeout)
+            } catch {
+                // The version has expired since it was listed.
+                guard error == .refused(.noSuchItem) else { throw error }
+                continue
+            }
+            guard let object = found.object else { continue }
+            do throws(DriveFault) {
+                _ = try await self.transfer(
+                    object, from: source.drive, as: upload, on: loop, stepTimeout: stepTimeout)
+            } catch {
+                if error == .refused(.trashFull) { return }
+                // An edge that has died during this move copied it already.
+                guard error == .refused(.nameTaken) else { throw error }
+            }
+        }
+    }
+
+    /// Finishes a move to another drive: moves the source to the trash, and revokes its links.
+    ///
+    /// - Throws: `.refused(.changed)` if the source has changed since `change`. It then stays.
+    func deleteMoved(
+        _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
+        stepTimeout: Duration
+    ) async throws(DriveFault) {
         _ = try await self.change(
             DeleteItem(
-                ItemPath(from: source.item.number), in: copy.sourceDrive, by: copy.subject,
-                precondition: .change(source.item.change)),
-            deadline: loop.now + stepTimeout)
-        return file
+                ItemPath(from: source.number), in: source.drive, by: subject,
+                precondition: .change(change)),
+            deadline: self.environment.now + stepTimeout)
+        var start: [UInt8] = []
+        repeat {
+            let outcome = try await self.submit(
+                RevokeNestedLinks(below: source, by: subject, start: start),
+                deadline: self.environment.now + stepTimeout)
+            // Otherwise somebody has restored or purged the source already.
+            guard case .nestedLinksRevoked(let next) = outcome else { return }
+            start = next
+        } while !start.isEmpty
     }
 
     private func source(
@@ -126,16 +192,26 @@ extension DriveAccess {
             throw .refused(.noSuchItem)
         }
         var upload = Upload(to: copy.target, in: copy.targetDrive, by: copy.subject)
-        upload.attributes = file.head.attributes
         upload.details = file.details
-        upload.stated.sizeBytes = file.head.size
         upload.makesFolders = copy.makesFolders
         upload.precondition = copy.precondition
+        return try await self.transfer(
+            object, from: copy.sourceDrive, as: upload, on: loop, stepTimeout: stepTimeout)
+    }
+
+    /// Stores content of one drive in another, whose key differs.
+    private func transfer(
+        _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop,
+        stepTimeout: Duration
+    ) async throws(DriveFault) -> LocatedItem {
+        var upload = upload
+        upload.attributes = object.head.attributes
+        upload.stated.sizeBytes = object.head.size
         let body: ObjectBody
         do throws(AccessFault) {
             body = ObjectBody(
                 try await self.bytes.read(
-                    object, in: copy.sourceDrive, on: loop, deadline: loop.now + stepTimeout))
+                    object, in: drive, on: loop, deadline: loop.now + stepTimeout))
         } catch { throw .access(error) }
         do throws(DriveFault) {
             return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)

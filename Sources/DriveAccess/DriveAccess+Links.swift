@@ -157,6 +157,22 @@ extension DriveAccess {
         return listed
     }
 
+    /// Counts the links to an item and to everything below it, and returns the first `limit` of them.
+    /// The subject must be an editor, and gets the links themselves only as a manager.
+    package func nestedLinks(
+        below item: DriveItem, for subject: Subject, limit: Int, deadline: Instant
+    ) async throws(DriveFault) -> (count: Int, links: [DriveLink]) {
+        var (count, links, start) = (0, [DriveLink](), [UInt8]())
+        repeat {
+            let page = try await self.ask(
+                NestedLinksQuery(below: item, for: subject, start: start), deadline: deadline)
+            count += Int(page.count)
+            links += page.links.prefix(limit - links.count)
+            start = page.next
+        } while !start.isEmpty
+        return (count, links)
+    }
+
     /// The group's time stands still while nothing changes there, so an edge looks at its own clock too.
     private func hasExpired(_ link: DriveLink) -> Bool {
         link.ends.map { $0 <= self.environment.wallClock } ?? false

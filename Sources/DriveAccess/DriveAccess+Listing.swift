@@ -40,9 +40,6 @@ extension DriveAccess {
         return drives
     }
 
-    /// Questions about items that are asked at once.
-    private static let placesTogether = 32
-
     /// Where items are. Left out are those that were deleted, and those that the subject may not see.
     package func places(
         of items: [DriveItem], for subject: Subject, deadline: Instant
@@ -50,30 +47,25 @@ extension DriveAccess {
         var known: Set<DriveItem> = []
         let wanted = items.filter { known.insert($0).inserted }
         var places: [DriveItem: LocatedItem] = [:]
-        for start in stride(from: 0, to: wanted.count, by: Self.placesTogether) {
-            let answers = await withTaskGroup(
-                of: (DriveItem, Result<LocatedItem, DriveFault>).self
-            ) { group in
-                for item in wanted[start...].prefix(Self.placesTogether) {
-                    group.addTask {
-                        do throws(DriveFault) {
-                            let found = try await self.find(
-                                ItemPath(from: item.number), in: item.drive, for: subject,
-                                deadline: deadline)
-                            return (item, .success(found.place))
-                        } catch { return (item, .failure(error)) }
-                    }
-                }
-                return await group.reduce(into: []) { $0.append($1) }
-            }
-            for (item, answer) in answers {
-                switch answer {
-                case .success(let place): if place.isPresent { places[item] = place }
-                case .failure(.refused): continue
-                case .failure(let fault): throw fault
-                }
+        let answers = await self.find(wanted, for: subject, deadline: deadline)
+        for (item, answer) in zip(wanted, answers) {
+            switch answer {
+            case .success(let place): if place.isPresent { places[item] = place }
+            case .failure(.refused): continue
+            case .failure(let fault): throw fault
             }
         }
         return places
+    }
+
+    /// Finds many items, deleted ones included. Returns a result for each, in the given order.
+    package func find(
+        _ items: [DriveItem], for subject: Subject, deadline: Instant
+    ) async -> [Result<LocatedItem, DriveFault>] {
+        await Self.concurrently(items) { (item) async throws(DriveFault) in
+            try await self.find(
+                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline
+            ).place
+        }
     }
 }

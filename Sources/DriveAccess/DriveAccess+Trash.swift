@@ -1,7 +1,8 @@
 import Catalog
+import IORuntime
 import Primitives
 
-/// Deleted items.
+/// Deleted items and old versions.
 extension DriveAccess {
     /// How many names are tried if others have taken that of the item.
     private static let mostNames = 100
@@ -27,6 +28,78 @@ extension DriveAccess {
             } catch { guard error == .refused(.nameTaken) else { throw error } }
         }
         throw .refused(.nameTaken)
+    }
+
+    /// Restores many items, with the same result in whatever order they are given. Folders come back
+    /// before what was in them, and of several items with one path the last deleted gets the name.
+    ///
+    /// - Parameter stepTimeout: For each item.
+    /// - Returns: A result for each item, in the given order. An item that is present already counts
+    ///   as restored.
+    package func restore(
+        _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject,
+        stepTimeout: Duration
+    ) async -> [Result<LocatedItem, DriveFault>] {
+        struct Name: Hashable {
+            let folder: DriveItem
+            let key: [UInt8]
+        }
+        var names: Set<Name> = []
+        var rounds: [Int: [Int]] = [:]
+        let latestFirst = items.indices.sorted {
+            items[$0].place.item.revision > items[$1].place.item.revision
+        }
+        for index in latestFirst {
+            let (place, drive) = items[index]
+            let folder = DriveItem(place.item.folder, in: drive)
+            let isLatest = names.insert(Name(folder: folder, key: place.item.name.key)).inserted
+            rounds[2 * place.folders.count + (isLatest ? 0 : 1), default: []].append(index)
+        }
+        var results = items.map { Result<LocatedItem, DriveFault>.success($0.place) }
+        for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
+            let restored = await Self.concurrently(round) { (index) async throws(DriveFault) in
+                try await self.restoreUnlessPresent(
+                    DriveItem(items[index].place.item.number, in: items[index].drive), by: subject,
+                    deadline: self.environment.now + stepTimeout)
+            }
+            for (index, result) in zip(round, restored) { results[index] = result }
+        }
+        return results
+    }
+
+    private func restoreUnlessPresent(
+        _ item: DriveItem, by subject: Subject, deadline: Instant
+    ) async throws(DriveFault) -> LocatedItem {
+        do throws(DriveFault) {
+            return try await self.restore(item, by: subject, deadline: deadline)
+        } catch {
+            guard error == .refused(.noSuchItem) else { throw error }
+            // It came back with its folder, or by a request whose response was lost.
+            let found = try await self.find(
+                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
+            guard found.place.isPresent else { throw error }
+            return found.place
+        }
+    }
+
+    /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
+    ///
+    /// - Throws: `.refused(.noSuchItem)` if the file has no old version with that ID.
+    package func deleteVersions(
+        _ version: VersionID?, of path: ItemPath, in drive: BucketName, by subject: Subject,
+        deadline: Instant
+    ) async throws(DriveFault) {
+        let oldest = version ?? VersionID(rawValue: 0)
+        var latest: VersionID? = version ?? VersionID(rawValue: .max)
+        while let start = latest {
+            let command = DeleteFileVersions(oldest...start, of: path, in: drive, by: subject)
+            switch try await self.submit(command, deadline: deadline) {
+            case .driveRefused(let refusal): throw .refused(refusal)
+            case .fileVersionsDeleted(let count, let next):
+                guard version == nil || count > 0 else { throw .refused(.noSuchItem) }
+                latest = next
+            }
+        }
     }
 
     /// Deletes for good what was deleted from a drive.

@@ -60,6 +60,32 @@ package final class DriveAccess: Sendable {
         }
     }
 
+    /// Calls that `concurrently` has in flight. A group decides several commands at once.
+    private static let maxConcurrentCalls = 64
+
+    /// Makes a call for each input, several at a time, and returns the results in the inputs' order.
+    package static func concurrently<Input: Sendable>(
+        _ inputs: [Input],
+        call: @escaping @Sendable (Input) async throws(DriveFault) -> LocatedItem
+    ) async -> [Result<LocatedItem, DriveFault>] {
+        await withTaskGroup(of: (Int, Result<LocatedItem, DriveFault>).self) { group in
+            var results: [(Int, Result<LocatedItem, DriveFault>)] = []
+            for (index, input) in inputs.enumerated() {
+                if index >= Self.maxConcurrentCalls, let result = await group.next() {
+                    results.append(result)
+                }
+                group.addTask {
+                    do throws(DriveFault) { return (index, .success(try await call(input))) } catch
+                    {
+                        return (index, .failure(error))
+                    }
+                }
+            }
+            for await result in group { results.append(result) }
+            return results.sorted { $0.0 < $1.0 }.map { $0.1 }
+        }
+    }
+
     // MARK: Finding
 
     /// A file or folder that the subject may see.
@@ -92,6 +118,8 @@ package final class DriveAccess: Sendable {
         package var details = FileDetails()
         package var makesFolders = false
         package var precondition = ItemPrecondition.none
+        /// If set, the content becomes an old version of the file.
+        var imported: ImportedVersion?
 
         package init(
             to path: ItemPath, in drive: BucketName, by subject: some SubjectConvertible
@@ -112,7 +140,8 @@ package final class DriveAccess: Sendable {
         }
         let bucket = try await self.open(upload.drive, deadline: deadline)
         let isOwn = bucket.bucket.owner == upload.subject.person.owner
-        if !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
+        // An old version doesn't count against the quota for files.
+        if upload.imported == nil, !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
             try await self.checkRoom(for: upload, deadline: deadline)
         }
         do throws(AccessFault) {
@@ -190,10 +219,12 @@ package final class DriveAccess: Sendable {
             }
         }
         func put(_ content: FileContent) -> PutFile {
-            PutFile(
+            var put = PutFile(
                 file, content, to: upload.path, in: upload.drive, by: subject,
                 missingFolders: upload.makesFolders ? .made : .refused,
                 precondition: upload.precondition)
+            put.imported = upload.imported
+            return put
         }
         switch body.content {
         case .row(let row):

@@ -188,10 +188,20 @@ package struct DriveJobs: Sendable {
 
     /// Ends a move. A source that has changed since its copy began stays where it is.
     private func deleteSource(of job: DriveJob) async throws(DriveFault) {
-        let delete = DeleteItem(
-            ItemPath(from: job.source.number), in: job.source.drive, by: try await self.current(),
-            precondition: .change(job.sourceChange))
-        _ = try await self.drives.change(delete, deadline: self.loop.now + Self.stepTimeout)
+        try await self.drives.deleteMoved(
+            job.source, unchangedSince: job.sourceChange, by: try await self.current(),
+            stepTimeout: Self.stepTimeout)
+    }
+
+    /// Lets the old versions of a file follow its copy, if the job is a move.
+    private func moveVersions(
+        of file: Item, to copy: ItemNumber, _ job: DriveJob
+    ) async throws(DriveFault) {
+        guard job.isMove else { return }
+        try await self.drives.copyVersions(
+            of: DriveItem(file.number, in: job.source.drive),
+            to: DriveItem(copy, in: job.target.drive), by: self.live, on: self.loop,
+            stepTimeout: Self.stepTimeout)
     }
 
     /// Returns what the person should know of what was copied.
@@ -219,6 +229,7 @@ package struct DriveJobs: Sendable {
         guard source.item.isFolder else {
             let copy = try await self.copy(job, source.item, to: place)
             (job.items, job.bytes) = (1, source.item.bytes)
+            try await self.moveVersions(of: source.item, to: copy, job)
             return copy
         }
         // A folder that is there already was made before another edge died, or is none of this job.
@@ -267,7 +278,8 @@ package struct DriveJobs: Sendable {
             if entry.item.isFolder {
                 _ = try await self.createFolder(job, like: entry.item, at: place)
             } else {
-                _ = try await self.copy(job, entry.item, to: place)
+                let copy = try await self.copy(job, entry.item, to: place)
+                try await self.moveVersions(of: entry.item, to: copy, job)
             }
             return nil
         } catch { return error }

@@ -78,7 +78,6 @@ extension DriveAccess {
     /// How far back mass deletions are looked for.
     private static let lookBack: Duration = .seconds(-7 * 86_400)
     private static let mostEntries = 10_000
-    private static let restoredTogether = 32
 
     /// What somebody may have deleted from a drive by mistake. Only the trash knows, so deleting costs nothing more.
     package func massDeletions(
@@ -120,44 +119,13 @@ extension DriveAccess {
         in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
         stepTimeout: Duration
     ) async throws(DriveFault) -> (restored: Int, failed: Int) {
-        var waiting = try await self.trash(
+        let deleted = try await self.trash(
             of: drive, for: subject, since: since, deadline: self.environment.now + stepTimeout
         ).filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }
-        var (restored, failed) = (0, 0)
-        while !waiting.isEmpty {
-            // What was in a deleted folder comes back after it.
-            let numbers = Set(waiting.map(\.item.number))
-            let isReady = { (place: LocatedItem) in
-                !place.folders.contains { numbers.contains($0.number) }
-            }
-            let ready = waiting.filter(isReady)
-            waiting.removeAll(where: isReady)
-            let count = await self.restore(ready, in: drive, by: subject, stepTimeout)
-            restored += count
-            failed += ready.count - count
-        }
-        return (restored, failed)
-    }
-
-    private func restore(
-        _ places: [LocatedItem], in drive: BucketName, by subject: Subject, _ stepTimeout: Duration
-    ) async -> Int {
-        await withTaskGroup(of: Bool.self) { group in
-            var restored = 0
-            for (number, place) in places.enumerated() {
-                if number >= Self.restoredTogether, await group.next() == true { restored += 1 }
-                group.addTask {
-                    do throws(DriveFault) {
-                        _ = try await self.restore(
-                            DriveItem(place.item.number, in: drive), by: subject,
-                            deadline: self.environment.now + stepTimeout)
-                        return true
-                    } catch { return false }
-                }
-            }
-            for await isRestored in group where isRestored { restored += 1 }
-            return restored
-        }
+        let results = await self.restore(
+            deleted.map { ($0, drive) }, by: subject, stepTimeout: stepTimeout)
+        let restored = results.count { if case .success = $0 { true } else { false } }
+        return (restored, results.count - restored)
     }
 }
 

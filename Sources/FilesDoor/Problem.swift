@@ -118,7 +118,7 @@ struct Problem: Error, Equatable {
         case .trashFull:
             self.init(
                 .insufficientStorage, "trash-full",
-                "Deleted files and older versions take all the room that they may. Delete some of them for good"
+                "The trash and old versions have filled their space. Empty the trash or delete old versions"
             )
         case .limitReached:
             self.init(

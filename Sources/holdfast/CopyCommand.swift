@@ -36,6 +36,9 @@ enum CopyCommand {
             concurrent writes are not lost. After an interruption, each object is in one of
             the two places or in both. Repeat the command to continue.
 
+            A file that is moved over another becomes its new version. In a move to another
+            drive, old versions travel along; links are revoked and shares stay behind.
+
               --include PATTERN  only objects that match; see holdfast help patterns
               --exclude PATTERN  skip objects that match
               --quiet            print only errors

@@ -8,6 +8,7 @@ struct VersionsCommand {
         help: """
             holdfast versions [list] PATH [--json]
             holdfast versions restore PATH --version ID
+            holdfast versions delete PATH (--version ID | --all)
             holdfast versions keep BUCKET [--days N]
             holdfast versions suspend BUCKET
 
@@ -16,6 +17,8 @@ struct VersionsCommand {
                      BUCKET[/PREFIX]
             restore  makes a version the current one. The version it replaces is kept too.
                      Without --version, restores a deleted object of a bucket
+            delete   permanently deletes one or all old versions of a file in a drive. Needs
+                     the manager role, and a holdfast login within the last ten minutes
             keep     keeps objects that are overwritten or deleted from now on, forever or
                      for N days. Older versions are then deleted within hours
             suspend  stops keeping new versions. Existing ones stay as long as keep said
@@ -28,7 +31,7 @@ struct VersionsCommand {
             """,
         verbs: VersionsCommand.Verb.allCases.map(\.rawValue),
         parser: ClientCommand.parser(
-            flags: ["json"], values: ["version", "days"], operands: 1...2,
+            flags: ["json", "all"], values: ["version", "days"], operands: 1...2,
             operandName: "PATH"),
         run: { options, environment async throws(CommandFault) in
             try await VersionsCommand(options).run(options, in: environment)
@@ -39,14 +42,16 @@ struct VersionsCommand {
         case suspend
         case list
         case restore
+        case delete
 
-        /// The option that belongs to it.
-        var option: String? {
+        /// The options that belong to it.
+        var options: [String] {
             switch self {
-            case .suspend: nil
-            case .list: "json"
-            case .keep: "days"
-            case .restore: "version"
+            case .suspend: []
+            case .list: ["json"]
+            case .keep: ["days"]
+            case .restore: ["version"]
+            case .delete: ["version", "all"]
             }
         }
     }
@@ -64,13 +69,16 @@ struct VersionsCommand {
             throw .usage("versions \(words[0]) needs a PATH or BUCKET")
         }
         guard words.count == 1 || verb != nil else {
-            throw .usage("versions \(words[0]): there are keep, suspend, list and restore")
+            throw .usage("versions \(words[0]): there are keep, suspend, list, restore and delete")
         }
         self.verb = verb ?? .list
         self.place = words[words.count - 1]
-        for option in ["version", "days", "json"]
-        where options.isGiven(option) && self.verb.option != option {
+        for option in ["version", "days", "json", "all"]
+        where options.isGiven(option) && !self.verb.options.contains(option) {
             throw .usage("--\(option) does not belong to versions \(self.verb.rawValue)")
+        }
+        guard self.verb != .delete || options.isGiven("version") != options.isGiven("all") else {
+            throw .usage("versions delete needs either --version ID or --all")
         }
     }
 
@@ -96,7 +104,7 @@ struct VersionsCommand {
             throw .usage(
                 "\(self.place) is in a drive, and drives always keep versions for 30 days; "
                     + "\(self.verb.rawValue) is for buckets")
-        case .list, .restore: break
+        case .list, .restore, .delete: break
         }
         guard !file.isFolder else {
             throw .usage("\(self.place) is a folder; of drives, versions takes one file at a time")
@@ -105,6 +113,14 @@ struct VersionsCommand {
             throw .failed("\(self.place) was deleted; first: holdfast trash restore \(self.place)")
         }
         do throws(FileClientFault) {
+            if self.verb == .delete {
+                let version = options.value("version")
+                try await drives.delete(version: version, of: file)
+                let what = version.map { "version \($0)" } ?? "all old versions"
+                Terminal.write(
+                    TransferText.printable("deleted \(what) of \(self.place)") + "\n", to: .output)
+                return ExitStatus.done
+            }
             guard self.verb == .restore else {
                 let versions = try await drives.versions(of: file)
                 return Self.write(versions, isJSON: options.flag("json"))
@@ -127,6 +143,9 @@ struct VersionsCommand {
     private func run(
         onBucketOf client: FileClient, _ options: ParsedOptions
     ) async throws(CommandFault) -> Int32 {
+        guard self.verb != .delete else {
+            throw .usage("versions delete is for drives; in a bucket, use holdfast rm --versions")
+        }
         let path =
             self.verb == .restore
             ? try ClientCommand.object(self.place) : try ClientCommand.path(self.place)
@@ -139,6 +158,7 @@ struct VersionsCommand {
         } catch { throw .settings(error) }
         do throws(FileClientFault) {
             switch self.verb {
+            case .delete: break
             case .keep: try await client.versions.keep(in: path, days: days)
             case .suspend: try await client.versions.suspend(in: path)
             case .list:

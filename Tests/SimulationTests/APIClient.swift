@@ -22,7 +22,7 @@ struct APIClient: Sendable {
     ) throws {
         var settings = SimulatedClusterSettings()
         settings.nodeCount = 3
-        settings.buckets += ["ada", "ben"].compactMap { BucketName($0) }
+        settings.buckets += ["ada", "ben", "crew"].compactMap { BucketName($0) }
         try Stage(seed: seed, settings).tell(within: span) { stage in
             try await test(APIClient(stage, "ada"), APIClient(stage, "ben"))
         }

@@ -135,7 +135,7 @@ enum TransferOperations {
         }
         // Locks stay with the place (RFC 4918 §7.6). Nothing is at the old one now.
         request.locks.remove(below: source.lineage, in: source.drive)
-        // Some programs save by renaming a new file over the locked one.
+        // A folder that is replaced, or replaces, is another item. A replaced file keeps its locks.
         if let replaced = target.item, replaced.number != moved.item.number {
             let locks = request.locks.with { (table, now) in
                 table.locks(on: [replaced.number], in: target.drive, at: now)

@@ -42,7 +42,7 @@ extension DriveClient {
             ["path": .text(path), "parents": true, "replace": true], about: file.path)
     }
 
-    /// Gives a file or folder another path. A file that has the path goes to the trash.
+    /// Gives a file or folder another path. A file that has the path gets a new version.
     ///
     /// In its drive it keeps its id, its versions, and whom it is shared with. To another drive the cluster copies it,
     /// and then moves it to the trash.

@@ -153,6 +153,16 @@ package struct DriveClient: Sendable {
         return [present] + older
     }
 
+    /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
+    package func delete(version: String?, of file: DriveFile) async throws(FileClientFault) {
+        let path = ["files", file.id, "versions"] + (version.map { [$0] } ?? [])
+        do throws(FileClientFault) {
+            _ = try await self.ask(.delete, path, about: file.path)
+        } catch .refused(let refusal, _) where refusal.code == "no-such-file" && version != nil {
+            throw .noSuchVersion(file.remotePath)
+        }
+    }
+
     /// Makes the bytes of an older version the present ones. The file keeps those that it has now
     /// as a version.
     package func restore(

@@ -10,8 +10,8 @@ import Primitives
 enum BatchOperations {
     private static let mostChanges = 1_000
     private static let documentLimitBytes = 4 << 20
-    /// How many are on their way to the drive's group. It decides several at once.
-    private static let together = 64
+    /// For each item that is restored.
+    private static let restoreTimeout: Duration = .seconds(30)
 
     private struct Change: Sendable {
         enum Action: Sendable {
@@ -26,6 +26,10 @@ enum BatchOperations {
 
         let item: DriveItem
         let action: Action
+        /// The action as the client named it.
+        let verb: String
+
+        var isRestore: Bool { if case .restore = self.action { true } else { false } }
     }
 
     /// Each change succeeds or fails by itself. If one of them makes no sense, none is made.
@@ -53,7 +57,8 @@ enum BatchOperations {
         let document = FilesDocument(value)
         let file = try FileReference(id: try document.requiredText("id"), field: "id")
         let action: Change.Action
-        switch try document.requiredText("action") {
+        let verb = try document.requiredText("action")
+        switch verb {
         case "delete": action = .delete
         case "move":
             action = .move(
@@ -67,7 +72,7 @@ enum BatchOperations {
             throw .invalid(
                 "action", "action must be one of delete, move, copy, restore, delete-for-good")
         }
-        return Change(item: DriveItem(file.path.start, in: file.drive), action: action)
+        return Change(item: DriveItem(file.path.start, in: file.drive), action: action, verb: verb)
     }
 
     private static func target(
@@ -90,29 +95,52 @@ enum BatchOperations {
         }
     }
 
+    /// Runs neighbouring changes with the same action together, and these runs one after another.
+    /// All restores join the first one, so that no file comes back before its folder.
+    ///
     /// - Returns: the file as it is then, or why it stays as it was, for each change.
     private static func carryOut(
         _ changes: [Change], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
     ) async -> [Result<LocatedItem, DriveFault>] {
-        await withTaskGroup(of: (Int, Result<LocatedItem, DriveFault>).self) { group in
-            var outcomes = [Result<LocatedItem, DriveFault>](
-                repeating: .failure(.access(.unavailable("a change of a batch"))),
-                count: changes.count)
-            for (place, change) in changes.enumerated() {
-                if place >= Self.together, let done = await group.next() {
-                    outcomes[done.0] = done.1
-                }
-                group.addTask {
-                    do throws(DriveFault) {
-                        let file = try await self.carryOut(
-                            change, drives, for: subject, by: deadline)
-                        return (place, .success(file))
-                    } catch { return (place, .failure(error)) }
+        var runs: [[Int]] = []
+        for (index, change) in changes.enumerated() {
+            let first = change.isRestore ? 0 : max(0, runs.count - 1)
+            if let run = runs[first...].firstIndex(where: { changes[$0[0]].verb == change.verb }) {
+                runs[run].append(index)
+            } else {
+                runs.append([index])
+            }
+        }
+        var outcomes: [(Int, Result<LocatedItem, DriveFault>)] = []
+        for run in runs {
+            let results: [Result<LocatedItem, DriveFault>]
+            if changes[run[0]].isRestore {
+                results = await self.restore(
+                    run.map { changes[$0].item }, drives, for: subject, by: deadline)
+            } else {
+                results = await DriveAccess.concurrently(run) { (index) async throws(DriveFault) in
+                    try await self.carryOut(changes[index], drives, for: subject, by: deadline)
                 }
             }
-            for await (place, outcome) in group { outcomes[place] = outcome }
-            return outcomes
+            outcomes += zip(run, results).map { ($0, $1) }
         }
+        return outcomes.sorted { $0.0 < $1.0 }.map { $0.1 }
+    }
+
+    private static func restore(
+        _ items: [DriveItem], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
+    ) async -> [Result<LocatedItem, DriveFault>] {
+        var results = await drives.find(items, for: subject, deadline: deadline)
+        var indices: [Int] = []
+        var found: [(place: LocatedItem, drive: BucketName)] = []
+        for (index, result) in results.enumerated() {
+            guard case .success(let place) = result else { continue }
+            indices.append(index)
+            found.append((place, items[index].drive))
+        }
+        let restored = await drives.restore(found, by: subject, stepTimeout: Self.restoreTimeout)
+        for (index, result) in zip(indices, restored) { results[index] = result }
+        return results
     }
 
     private static func carryOut(
@@ -138,17 +166,7 @@ enum BatchOperations {
                         precondition: replaces ? .none : .absent),
                     deadline: deadline)
             } catch { throw error == .refused(.changed) ? .refused(.nameTaken) : error }
-        case .restore:
-            do throws(DriveFault) {
-                return try await drives.restore(change.item, by: subject, deadline: deadline)
-            } catch {
-                guard error == .refused(.noSuchItem) else { throw error }
-                // It may be back already, by a request whose answer was lost.
-                let found = try await drives.find(
-                    path, in: drive, for: subject, deadline: deadline)
-                guard found.place.isPresent else { throw error }
-                return found.place
-            }
+        case .restore: brokenInvariant("restores run together")
         case .deleteForGood:
             return try await drives.change(
                 PurgeItem(change.item.number, in: drive, by: subject), deadline: deadline)

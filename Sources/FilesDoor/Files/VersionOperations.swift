@@ -34,6 +34,19 @@ enum VersionOperations {
         return VersionID(rawValue: version)
     }
 
+    /// Permanently deletes the version that the path names, or all old versions of the file.
+    static func delete(_ request: FilesRequest) async throws(Problem) {
+        let file = try FileReference(id: request.captures[0], field: "id")
+        let version = request.captures.count > 1 ? try self.id(request.captures[1]) : nil
+        let subject = try request.subject
+        try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+            try await request.drives.deleteVersions(
+                version, of: file.path, in: file.drive, by: subject,
+                deadline: request.exchange.deadline)
+        }
+        await request.respond(.noContent)
+    }
+
     /// Makes the bytes of a version the latest again. What the file has now is kept as a version.
     static func restore(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")

@@ -23,6 +23,36 @@ enum LinkOperations {
         await request.respond(.ok, .object([Member("links", .array(links.map(self.describe)))]))
     }
 
+    /// Links that `listNested` describes. It counts all.
+    private static let maxNestedLinks = 100
+
+    /// Lists the links that a move of the item to another drive would revoke.
+    static func listNested(_ request: FilesRequest) async throws(Problem) {
+        let file = try FileReference(id: request.captures[0], field: "id")
+        let (subject, deadline) = (try request.subject, request.exchange.deadline)
+        let (count, links) = try await request.carryOut(as: .editor, on: file) {
+            () throws(DriveFault) -> (Int, [JSONValue]) in
+            let drives = request.drives
+            let role = try await drives.find(
+                file.path, in: file.drive, for: subject, deadline: deadline
+            ).role
+            guard role >= .editor else { throw .refused(.forbidden) }
+            let (count, links) = try await drives.nestedLinks(
+                below: DriveItem(file.path.start, in: file.drive), for: subject,
+                limit: Self.maxNestedLinks, deadline: deadline)
+            let places = try await drives.places(
+                of: links.map(\.item), for: subject, deadline: deadline)
+            let described = links.compactMap { link -> JSONValue? in
+                guard let place = places[link.item] else { return nil }
+                let document = FileDocument.make(place, in: file.drive)
+                return .object(self.describe(link) + [Member("file", document)])
+            }
+            return (count, described)
+        }
+        await request.respond(
+            .ok, .object([Member("count", .integer(count)), Member("links", .array(links))]))
+    }
+
     private static func describe(_ listed: DriveAccess.ListedLink) -> JSONValue {
         let (status, detail) = self.describe(listed.state, of: listed.link)
         return .object(

@@ -83,6 +83,9 @@ ada.run("versions", "restore", "ada/notes/plan", "--version", older["version"])
 assert ada.run("cat", "ada/notes/plan") == "first"
 assert "no such version" in ada.run(
     "versions", "restore", "ada/notes/plan", "--version", "abc", status=4)
+assert "--all" in ada.run("versions", "delete", "ada/notes/plan", status=2)
+ada.run("versions", "delete", "ada/notes/plan", "--version", older["version"])
+assert older["version"] not in {line["version"] for line in ada.lines("versions", "ada/notes/plan")}
 assert "one file at a time" in ada.run("versions", "ada/notes", status=2)
 assert "always keep" in ada.run("versions", "keep", "ada", status=2)
 

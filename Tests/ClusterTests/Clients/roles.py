@@ -128,6 +128,7 @@ makers = (401, 201, 404, 404, 403, 201, 404, 403, 201, 403, 404)
 # An uploader, too.
 senders = (401, 201, 404, 404, 403, 201, 201, 403, 201, 403, 404)
 managers = (401, 200, 404, 404, 403, 403, 404, 403, 200, 403, 404)
+version_deleters = (401, 204, 404, 404, 403, 403, 404, 403, 204, 403, 403)
 # Only whoever has begun something sees it.
 beginners = (401, 200, 404, 404, 404, 404, 404, 404, 200, 403, 404)
 
@@ -200,6 +201,10 @@ table = {
     "get files/{}/versions": (lambda: ("GET", f"files/{fresh()}/versions", None), readers),
     "post files/{}/versions/{}/restore": (
         lambda: ("POST", "files/{}/versions/{}/restore".format(*version()), None), writers),
+    "delete files/{}/versions": (lambda: ("DELETE", f"files/{fresh()}/versions", None), version_deleters),
+    "delete files/{}/versions/{}": (
+        lambda: ("DELETE", "files/{}/versions/{}".format(*version()), None), version_deleters),
+    "get files/{}/nested-links": (lambda: ("GET", f"files/{fresh()}/nested-links", None), writers),
     "post folders": (lambda: ("POST", "folders", {"path": f"{drive}/{new()}"}), makers),
     "post batch": (lambda: ("POST", "batch", {"changes": []}), everybody),
     "get archive/{}": (lambda: ("GET", f"archive/{drive}", None), readers),
