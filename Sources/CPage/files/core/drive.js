@@ -128,6 +128,16 @@ export function restoreVersion(file, version) {
     return send("POST", `files/${file.id}/versions/${version.version_id}/restore`);
 }
 
+/** Permanently deletes one old version, or all of them if none is given. */
+export function deleteVersions(file, version = null) {
+    return send("DELETE", `files/${file.id}/versions${version ? `/${version.version_id}` : ""}`);
+}
+
+/** @returns `{count, links}` of the links to a file or folder and to everything in it; only managers get `links` */
+export function nestedLinksOf(file) {
+    return send("GET", `files/${file.id}/nested-links`);
+}
+
 export async function* pagesOfTrash({signal} = {}) {
     let cursor;
     do {

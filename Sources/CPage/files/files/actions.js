@@ -21,6 +21,7 @@ const progressMilliseconds = 2_000;
 /** Half a minute, in which the cluster replaces a node that has died. */
 const mostAttempts = 10;
 const longestPauseMilliseconds = 4_000;
+const maxListedLinks = 100;
 
 /** What was deleted on this page: `{drive, since, until}`, with times as the server has them. Nobody needs a warning. */
 export const deletionsHere = [];
@@ -112,23 +113,51 @@ export class FileActions {
 
     async move(files, folder) {
         const moving = files.filter(file => file.parent_id !== folder.id && file.id !== folder.id);
+        if (!await this.#mayRevokeLinks(moving.filter(file => !drive.areInDriveOf(folder, [file])), folder)) return;
         // Another drive gives them other ids.
         const placedIDs = new Map();
-        const replaced = [];
+        const replaced = new Map();
         const moved = await this.#place(moving, folder, "Moving", async (file, options) => {
-            const placed = await transferred(file, folder, () => drive.move(file, folder, options));
+            // A file that replaces another is gone, so a repeated request doesn't find it.
+            const placed = await transferred(file, folder, () => drive.move(file, folder, options),
+                error => options.replace && isGone(error)) ?? await drive.get(options.replaced.id);
             placedIDs.set(file, placed.id);
-            if (options.replaced) replaced.push(options.replaced);
+            if (options.replaced) replaced.set(file, options.replaced);
             this.#left(file);
             this.#changed(placed);
         });
         if (moved.length === 0) return;
-        notify(`${format.items(moved)} moved to “${folderName(folder)}”`,
-            {action: {text: "Undo", run: () => this.#moveBack(moved, placedIDs, replaced)}});
+        const undo = async () => {
+            await this.#moveBack(moved.filter(file => !replaced.has(file)), placedIDs);
+            await this.#each([...replaced.keys()], "Moving back", file => this.#undoReplace(file, replaced.get(file)));
+        };
+        notify(`${format.items(moved)} moved to “${folderName(folder)}”`, {action: {text: "Undo", run: undo}});
     }
 
-    /** @param replaced what had the places of some of the files */
-    async #moveBack(files, placedIDs, replaced) {
+    /** A move to another drive revokes links. If these files have any, lists them and asks first. */
+    async #mayRevokeLinks(files, folder) {
+        let count = 0;
+        const links = [];
+        const checked = await this.#each(files, "Preparing to move", async file => {
+            const found = await drive.nestedLinksOf(file);
+            count += found.count;
+            links.push(...found.links);
+        });
+        if (checked.length < files.length) return false;
+        return count === 0 || await askAboutLinks(count, links.slice(0, maxListedLinks), folder) === "move";
+    }
+
+    /** Brings back a file that was moved over another, and gives the other one its former content. */
+    async #undoReplace(file, replaced) {
+        // Only a file with history, shares or links of its own went to the trash.
+        this.#changed(await drive.restore(file).catch(error => {
+            if (!isGone(error)) throw error;
+            return finished(drive.copy(replaced, {id: file.parent_id}, {name: file.name}));
+        }));
+        this.#changed(await drive.restoreVersion(replaced, {version_id: replaced.version_id}));
+    }
+
+    async #moveBack(files, placedIDs) {
         const areNear = files.every(file => drive.areInDriveOf({id: file.parent_id}, [{id: placedIDs.get(file)}]));
         await this.#each(files, "Moving back", async file => {
             const id = placedIDs.get(file);
@@ -141,7 +170,6 @@ export class FileActions {
             });
             this.#feed.report({kind: "left", id, parent_id: null}, {kind: "changed", file: placed});
         }, areNear ? mostTogether : requestsAtOnce);
-        if (replaced.length > 0) await this.restore(replaced);
     }
 
     async chooseAndCopy(files) {
@@ -307,6 +335,27 @@ async function finished(operation) {
     if (answer.total_items === undefined) return answer;
     const {finish} = await import("./jobs.js");
     return finish(answer);
+}
+
+/**
+ * @param links those of the `count` links that the user may see
+ * @returns "move", or null
+ */
+function askAboutLinks(count, links, folder) {
+    const rows = links.map(link => element("li", {}, element("div", {},
+        element("strong", {}, link.file.name),
+        element("small", {}, [link.label, `created by ${link.created_by}`, `in ${placeOf(link.file)}`]
+            .filter(Boolean).join(" · ")))));
+    const unlisted = count - links.length;
+    return ask(`${format.count(count, "link")} will stop working`, [
+        element("p", {}, `“${folderName(folder)}” is in another drive. Moving there revokes links permanently, `
+            + "and shares stay behind."),
+        rows.length > 0 && element("ul", {class: "plain-list"}, rows),
+        rows.length > 0 && unlisted > 0 && element("p", {class: "hint"}, `And ${format.number(unlisted)} more.`),
+    ], [
+        {text: "Cancel", outcome: null},
+        {text: "Move and revoke links", outcome: "move", kind: "primary danger"},
+    ]);
 }
 
 /** @returns "replace", "keep", "skip", or null */

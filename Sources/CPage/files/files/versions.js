@@ -2,10 +2,10 @@
 
 import {downloadURL} from "../core/api.js";
 import * as drive from "../core/drive.js";
-import {button, element} from "../core/dom.js";
+import {button, element, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
-import {mayChange} from "../core/roles.js";
-import {openDialog} from "../parts/dialog.js";
+import {mayChange, mayShare} from "../core/roles.js";
+import {ask, openDialog} from "../parts/dialog.js";
 import {notify, report} from "../parts/notices.js";
 import {viewerOf} from "./kinds.js";
 import {Viewer} from "./viewer.js";
@@ -27,13 +27,31 @@ export async function showVersions(file, feed) {
             report(error, "The version was not restored");
         }
     };
+    const remove = async version => {
+        const what = version ? `the version of ${format.exactDate(version.uploaded_at)}` : "all old versions";
+        const answer = await ask(`Delete ${what}?`, element("p", {}, "This can’t be undone."), [
+            {text: "Cancel", outcome: null},
+            {text: "Delete permanently", outcome: "delete", kind: "primary danger"},
+        ]);
+        if (answer !== "delete") return;
+        try {
+            await drive.deleteVersions(file, version);
+        } catch (error) {
+            report(error, `Couldn’t delete ${what}`);
+            return;
+        }
+        opened.close(null);
+        await showVersions(file, feed);
+    };
     const latest = makeRow(file.updated_at, file.uploaded_by, file.size,
         element("span", {class: "tag"}, "Latest"));
     const viewer = new Viewer({onShow: () => {}, onClose: () => viewer.hide()});
     const older = versions.map(version => makeRow(version.uploaded_at, version.uploaded_by, version.size,
         makeLook(file, version, viewer),
         mayChange(file) && button("Restore", () => restore(version), {icon: "restore",
-            "aria-label": `Restore the version of ${format.exactDate(version.uploaded_at)}`})));
+            "aria-label": `Restore the version of ${format.exactDate(version.uploaded_at)}`}),
+        mayShare(file) && iconButton("trash", `Delete the version of ${format.exactDate(version.uploaded_at)}`,
+            () => remove(version))));
     const opened = openDialog({
         title: `Versions of “${file.name}”`, kind: "versions",
         content: [
@@ -42,6 +60,7 @@ export async function showVersions(file, feed) {
                 ? "There are no older versions. When the file is replaced, the old one is kept for 30 days."
                 : mayChange(file) && "Restoring keeps the latest version too."),
         ],
+        buttons: mayShare(file) && versions.length > 1 ? [button("Delete all old versions", () => remove(null))] : [],
     });
 }
 

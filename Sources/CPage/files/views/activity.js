@@ -18,7 +18,7 @@ const actions = {
     deleted: {icon: "trash", text: "Deleted"}, deletedForGood: {icon: "trash", text: "Deleted for good"},
     shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Ended a share"},
     linkCreated: {icon: "link", text: "Created a link"}, linkDeleted: {icon: "link", text: "Ended a link"},
-    linkChanged: {icon: "link", text: "Changed a link"},
+    linkChanged: {icon: "link", text: "Changed a link"}, versionsDeleted: {icon: "trash", text: "Deleted versions"},
     signedIn: {icon: "person", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
     personChanged: {icon: "person", text: "Changed the account"},
     personRemoved: {icon: "person", text: "Removed the account"},
