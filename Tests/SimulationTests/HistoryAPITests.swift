@@ -57,6 +57,13 @@ extension APIClient {
             #expect(try await ben.versionIDs(file) == versions.filter { $0 != versions[3] })
             try await ben.call("DELETE", all)
             #expect(try await ben.history("ben/a").map(\.utf8.count) == [100])
+
+            try await ben.put("ben/a", "new")
+            let version = try #require(try await ben.versionIDs(file).first)
+            try await ben.wait(.seconds(601))
+            for target in [all, "\(all)/\(version)"] {
+                #expect(try await ben.send("DELETE", target).text.contains("reauthentication"))
+            }
         }
     }
 
