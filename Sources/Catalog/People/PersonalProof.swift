@@ -3,8 +3,8 @@ internal import Primitives
 /// What a group's leader has checked of the person who asks it for a command.
 ///
 /// Commands about people belong to the operator. An administrator may ask for them too, through any edge. The edge
-/// passes on the secret that it received, and the leader checks it itself, so a stolen edge can do nothing in the
-/// name of people who don't use it.
+/// passes on the secret that it received, and the leader checks it itself, so a stolen edge can't manage the
+/// accounts of users who don't use it.
 package enum PersonalProof: Equatable, Sendable {
     /// The secret of a session, and how long ago its user gave the password.
     case session(SignedInPerson, age: Duration)
