@@ -19,6 +19,8 @@ struct FolderWalk {
         /// The path of the folder above. Siblings share its storage while they wait.
         let parent: String
         let name: String
+        /// How many folders the walk has entered to get here. The first is at 0.
+        let depth: Int
         var after: [UInt8]?
 
         /// With a slash at the end, unless it is empty.
@@ -43,13 +45,15 @@ struct FolderWalk {
         self.drive = drive
         self.subject = subject
         self.top = top.map { Entry(path: name, item: $0, object: nil) }
-        self.places = [Place(folder: folder, parent: "", name: name)]
+        self.places = [Place(folder: folder, parent: "", name: name, depth: 0)]
     }
 
     /// The next entries; none at the end. Throws if a folder is gone, or the right to see it: the rest is not everything.
     mutating func next(deadline: Instant) async throws(DriveFault) -> [Entry] {
         if let top = self.top.take() { return [top] }
         while let place = self.places.popLast() {
+            // Folders that are moved during the walk can make its paths longer than any in a drive.
+            guard place.depth <= CatalogLimits.itemDepth else { throw .refused(.tooDeep) }
             let subject = try await self.subject.current(deadline: deadline)
             let page = try await self.drives.ask(
                 FilesQuery(in: place.folder, of: self.drive, for: subject, after: place.after),
@@ -58,6 +62,7 @@ struct FolderWalk {
                 self.places.append(
                     Place(
                         folder: place.folder, parent: place.parent, name: place.name,
+                        depth: place.depth,
                         after: last.item.name.key))
             }
             let path = place.path
@@ -67,7 +72,8 @@ struct FolderWalk {
             for entry in entries.reversed() where entry.item.isFolder {
                 self.places.append(
                     Place(
-                        folder: entry.item.number, parent: path, name: entry.item.name.description))
+                        folder: entry.item.number, parent: path, name: entry.item.name.description,
+                        depth: place.depth + 1))
             }
             if !entries.isEmpty { return entries }
         }
