@@ -50,6 +50,8 @@ private struct PathListing {
     private let limit: Int
     private(set) var page = ObjectPage()
     private var end: ListStart
+    /// The last common prefix that was met. No other path that begins with it adds to the page.
+    private var lastCommonPrefix: [UInt8]?
 
     private static let slash = UInt8(ascii: "/")
     /// The MD5 of nothing, as S3 has it for an empty object.
@@ -71,13 +73,16 @@ private struct PathListing {
     /// Adds what is in a folder. False when the page is full.
     mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreFault) -> Bool {
         var last: [UInt8]?
+        var batchCount = self.limit + 1
         while true {
-            let children = try self.children(of: folder, path, after: last)
-            guard !children.isEmpty else { return true }
+            let children = try self.children(of: folder, path, after: last, maxCount: batchCount)
             for child in children {
                 guard try self.add(child) else { return false }
                 last = child.path
             }
+            guard children.count == batchCount else { return true }
+            // Each batch reads the whole folder, and its children may add nothing to the page.
+            batchCount = min(8 * batchCount, CatalogLimits.itemPage)
         }
     }
 
@@ -85,9 +90,9 @@ private struct PathListing {
         let common = CatalogView.commonPrefix(
             of: child.path[...], behind: self.list.prefix.count, self.list.delimiter)
         if let common {
-            guard self.page.commonPrefixes.last != common,
-                try self.hasPathsAfterStart(below: common)
-            else { return true }
+            guard self.lastCommonPrefix != common else { return true }
+            self.lastCommonPrefix = common
+            guard try self.hasPathsAfterStart(below: common) else { return true }
             guard self.hasRoom() else { return false }
             self.page.commonPrefixes.append(common)
             self.end = .afterPrefix(common)
@@ -134,26 +139,27 @@ private struct PathListing {
         return false
     }
 
-    /// The first children after a path that may be in the page. Memory is bounded by the page, however many
+    /// The first children after a path that may be in the page. Memory is bounded by `maxCount`, however many
     /// children the folder has.
     private func children(
-        of folder: Item, _ path: [UInt8], after last: [UInt8]?
+        of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
     ) throws(StoreFault) -> [Child] {
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive.name)
         let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var children: [Child] = []
         func shorten() {
             children.sort { $0.path.lexicographicallyPrecedes($1.path) }
-            children.removeLast(max(0, children.count - self.limit - 1))
+            children.removeLast(max(0, children.count - maxCount))
         }
         while let row = try cursor.next() {
             let item: Item = try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
             let path = path + item.name.utf8 + (item.isFolder ? [Self.slash] : [])
             guard self.mayList(path, isFolder: item.isFolder),
-                last.map({ $0.lexicographicallyPrecedes(path) }) ?? true
+                last.map({ $0.lexicographicallyPrecedes(path) }) ?? true,
+                self.lastCommonPrefix.map({ !path.starts(with: $0) }) ?? true
             else { continue }
             children.append(Child(path: path, item: item))
-            if children.count > 4 * (self.limit + 1) { shorten() }
+            if children.count > 2 * maxCount { shorten() }
         }
         shorten()
         return children
