@@ -25,8 +25,9 @@ package struct TrashQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    /// Rows that one answer reads. A person who sees little of a large trash gets it in short pages.
-    private static let mostRows = 10_000
+    /// The rows that one answer may read, including the folders above each item and their grants.
+    /// A user who sees little of a large trash gets it in short pages.
+    private static let maxRows = 150_000
 
     package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<TrashPage> {
         let drive = view.drive(self.drive)
@@ -37,24 +38,38 @@ package struct TrashQuery: Query {
             cursor.seek(CatalogKeys.trash(after.item, at: after.deleted, in: self.drive) + [0])
         }
         var page = TrashPage()
-        for rows in 1... {
-            guard let row = try cursor.next() else { break }
-            let number = ItemNumber(atEndOf: row.key)
-            // One that is missing is below a folder that was deleted for good, and will go with it.
-            guard let item = try drive.item(number), let folders = try drive.folders(above: item),
-                case .deleted(let time, _) = item.state
-            else { continue }
-            let access = try drive.access(
-                of: self.subject, to: folders + [item], ownedBy: owner)
-            if let access, access.reaches(back: time) {
-                page.items.append(LocatedItem(item, in: folders, for: access))
+        // Two rows find an item. One more holds the grant to the user, and one that to each team.
+        let rowsPerLevel = 3 + self.subject.teams.count
+        var rows = 0
+        while let row = try cursor.next() {
+            let place = try Self.place(ofKey: row.key, prefixBytes: prefix.count)
+            // The folders are missing if one was permanently deleted, or if they are too deep.
+            if let item = try drive.item(place.item), let folders = try drive.folders(above: item) {
+                rows += (folders.count + 1) * rowsPerLevel
+                let access = try drive.access(
+                    of: self.subject, to: folders + [item], ownedBy: owner)
+                if let access, access.reaches(back: place.deleted) {
+                    page.items.append(LocatedItem(item, in: folders, for: access))
+                }
+            } else {
+                rows += 2 * CatalogLimits.itemDepth
             }
-            guard page.items.count < self.limit, rows < Self.mostRows else {
-                page.next = TrashPlace(deleted: time, item: number)
+            guard page.items.count < self.limit, rows < Self.maxRows else {
+                page.next = place
                 break
             }
         }
         return .found(page)
+    }
+
+    private static func place(ofKey key: [UInt8], prefixBytes: Int) throws(StoreFault) -> TrashPlace
+    {
+        var reader = KeyReader(Array(key.dropFirst(prefixBytes)))
+        do throws(FormatFault) {
+            let milliseconds: Int64 = try reader.readDescending()
+            return TrashPlace(
+                deleted: Timestamp(milliseconds: milliseconds), item: ItemNumber(atEndOf: key))
+        } catch { throw .corrupt("\(Hex.encode(key)) names no item in the trash: \(error)") }
     }
 }
 
