@@ -74,10 +74,11 @@ struct FilesRequest {
         _ query: ArraySlice<UInt8>?
     ) throws(Problem) -> [(name: String, value: String)] {
         var parameters: [(name: String, value: String)] = []
+        var names: Set<String> = []
         for parameter in QueryParameter.split(query ?? []) {
             guard let name = Self.text(parameter.name), let value = Self.text(parameter.value ?? [])
             else { throw .invalid("query", "The query of the URL is not percent-encoded UTF-8") }
-            guard !parameters.contains(where: { $0.name == name }) else {
+            guard names.insert(name).inserted else {
                 throw .invalid(name, "The parameter \(name) is there twice")
             }
             parameters.append((name, value))
