@@ -95,12 +95,14 @@ extension BlockingLane {
     static let logThreads = 2
     /// One may be flushing a state for a while; the others apply and read.
     static let metadataThreads = 3
+    static let scanThreads = 2
     static let computeThreads = 2
 
     var name: String {
         switch self {
         case .disk: "disk"
         case .metadata: "metadata"
+        case .scan: "scan"
         case .log: "log"
         case .compute: "compute"
         }
@@ -110,6 +112,7 @@ extension BlockingLane {
         switch self {
         case .disk: Self.diskThreads
         case .metadata: Self.metadataThreads
+        case .scan: Self.scanThreads
         case .log: Self.logThreads
         case .compute: Self.computeThreads
         }

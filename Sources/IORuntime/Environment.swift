@@ -61,6 +61,8 @@ package enum BlockingLane: Sendable, CaseIterable {
     case disk
     /// Reads and writes of metadata, which must not queue behind chunks on a slow disk.
     case metadata
+    /// Queries that scan many rows. However slow they are, they must not delay applying the log.
+    case scan
     /// Synced writes of the Raft log, which must never queue behind other work.
     case log
     /// Long computation: hashing and sealing of large bodies.

@@ -14,6 +14,7 @@ package final class RealEnvironment: Environment {
     private let epollLoops: [EpollLoop]
     private let disk: BlockingPool
     private let metadata: BlockingPool
+    private let scan: BlockingPool
     private let raftLog: BlockingPool
     private let compute: BlockingPool
     private let resolver: BlockingPool
@@ -30,6 +31,7 @@ package final class RealEnvironment: Environment {
         self.epollLoops = (0..<loopCount).map { EpollLoop(name: "loop-\($0)") }
         self.disk = BlockingPool(lane: .disk)
         self.metadata = BlockingPool(lane: .metadata)
+        self.scan = BlockingPool(lane: .scan)
         self.raftLog = BlockingPool(lane: .log)
         self.compute = BlockingPool(lane: .compute)
         self.resolver = BlockingPool(name: "resolver", threadCount: Self.resolverThreads)
@@ -39,7 +41,9 @@ package final class RealEnvironment: Environment {
     /// tests, which make many environments in one process; a program ends with its process.
     package func stop() {
         for loop in self.epollLoops { loop.stop() }
-        for pool in [self.disk, self.metadata, self.raftLog, self.compute, self.resolver] {
+        for pool in [
+            self.disk, self.metadata, self.scan, self.raftLog, self.compute, self.resolver,
+        ] {
             pool.stop()
         }
     }
@@ -62,6 +66,7 @@ package final class RealEnvironment: Environment {
         switch lane {
         case .disk: await self.disk.run(work)
         case .metadata: await self.metadata.run(work)
+        case .scan: await self.scan.run(work)
         case .log: await self.raftLog.run(work)
         case .compute: await self.compute.run(work)
         }

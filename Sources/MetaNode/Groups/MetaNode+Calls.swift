@@ -189,7 +189,8 @@ extension MetaNode {
             self.counters.queriesFromCache.add()
             return .success(.answer(answer, applied: reached))
         }
-        let answer = await self.environment.blocking(.metadata) {
+        let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
+        let answer = await self.environment.blocking(lane) {
             () -> Result<QueryAnswer, StoreFault> in
             do throws(StoreFault) {
                 return .success(.answer(try state.answer(query), applied: reached))
