@@ -135,7 +135,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/password:
     put:
-      summary: Choose another password. All sessions end, and a new one begins
+      summary: Choose another password. All sessions and access keys are revoked, and a new session begins
       requestBody:
         required: true
         content:
@@ -335,7 +335,7 @@ paths:
               properties:
                 administrator: {type: boolean, nullable: true}
                 may_create_buckets: {type: boolean, nullable: true}
-                disabled: {type: boolean, nullable: true, description: Ends all sessions}
+                disabled: {type: boolean, nullable: true, description: Suspends all credentials and links of the user}
                 display_name: {type: string, maxLength: 256, nullable: true}
                 email: {type: string, maxLength: 256, nullable: true}
                 quota_bytes: {type: integer, minimum: 0, nullable: true, description: null for none}
@@ -1664,7 +1664,7 @@ components:
           properties:
             status:
               type: string
-              enum: [works, expired, used-up, deleted, maker-removed, maker-lost-role]
+              enum: [works, expired, used-up, deleted, maker-removed, maker-disabled, maker-lost-role]
               description: >-
                 A link works only while its maker is a manager of what it opens. Links into the drive of a
                 removed person go on as links of the heir

@@ -46,6 +46,15 @@ extension ClusterClient {
         return keys.sorted { ($0.owner, $0.id) < ($1.owner, $1.id) }
     }
 
+    /// The user who is this owner, or `nil` if the owner is no user.
+    package func person(_ owner: OwnerID, deadline: Instant) async throws(ClusterFault) -> Person? {
+        // Nobody can be called by a reserved name, such as that of the first key's owner.
+        guard !PersonName.reserved.contains(owner.text), let name = PersonName(owner.text) else {
+            return nil
+        }
+        return try await self.query(PersonQuery(name), deadline: deadline).found
+    }
+
     /// Every person, in the order of their names, without what proves their passwords.
     package func people(deadline: Instant) async throws(ClusterFault) -> [Person] {
         let people = try await self.gather(deadline: deadline) {

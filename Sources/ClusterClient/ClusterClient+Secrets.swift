@@ -7,16 +7,16 @@ import Wire
 
 /// What meta nodes do with secrets for the rest of the cluster.
 extension ClusterClient {
-    /// The owner and the signing key of an access key for one day and region; nil when there is no
-    /// such key, or it is disabled.
+    /// An access key without its secret, and its signing key for one day and region; nil when there
+    /// is no such key, or it is disabled.
     package func signingKey(
         of accessKey: AccessKeyID, scope: SigV4Scope, deadline: Instant
-    ) async throws(ClusterFault) -> (owner: OwnerID, key: SigV4SigningKey)? {
+    ) async throws(ClusterFault) -> (AccessKey, SigV4SigningKey)? {
         try await self.askOwner(of: accessKey.slot, MetaCallKind.signingKey, deadline: deadline) {
             SigningKeyRequest(group: $0, accessKey: accessKey, scope: scope)
-        } _: { (answer: SigningKeyAnswer) -> OwnerReply<(owner: OwnerID, key: SigV4SigningKey)?> in
+        } _: { (answer: SigningKeyAnswer) -> OwnerReply<(AccessKey, SigV4SigningKey)?> in
             switch answer {
-            case .found(let owner, let key): .leader(.answer((owner, key)))
+            case .found(let found, let key): .leader(.answer((found, key)))
             case .absent: .leader(.answer(nil))
             case .slotNotOwned: .slotNotOwned
             case .refused(let refusal): .leader(.refused(refusal))
@@ -32,7 +32,7 @@ extension ClusterClient {
             SigV2ProofRequest(group: $0, accessKey: accessKey, text: text, signature: signature)
         } _: { (answer: SigV2ProofAnswer) -> OwnerReply<SigV2Proof> in
             switch answer {
-            case .holds(let owner): .leader(.answer(.holds(owner: owner)))
+            case .holds(let key): .leader(.answer(.holds(key)))
             case .differs: .leader(.answer(.differs))
             case .absent: .leader(.answer(.unknownKey))
             case .slotNotOwned: .slotNotOwned

@@ -35,7 +35,8 @@ package struct SigningKeyRequest: WireMessage, Equatable {
 }
 
 package enum SigningKeyAnswer: WireMessage, Equatable {
-    case found(owner: OwnerID, SigV4SigningKey)
+    /// The access key without its secret, and the derived key.
+    case found(AccessKey, SigV4SigningKey)
     /// No such access key, or it is disabled.
     case absent
     /// The group does not own the access key's slot.
@@ -44,9 +45,9 @@ package enum SigningKeyAnswer: WireMessage, Equatable {
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .found(let owner, let key):
+        case .found(let accessKey, let key):
             writer.write(UInt8(1))
-            owner.encode(into: &writer)
+            accessKey.encode(into: &writer)
             writer.writeBytes(key.bytes)
         case .absent: writer.write(UInt8(2))
         case .refused(let refusal):
@@ -59,9 +60,9 @@ package enum SigningKeyAnswer: WireMessage, Equatable {
     package init(from reader: inout ByteReader) throws(FormatFault) {
         switch try reader.read(UInt8.self) {
         case 1:
-            let owner = try OwnerID(from: &reader)
+            let accessKey = try AccessKey(from: &reader)
             let key = try reader.readKey(field: "signing key")
-            self = .found(owner: owner, SigV4SigningKey(derived: key))
+            self = .found(accessKey, SigV4SigningKey(derived: key))
         case 2: self = .absent
         case 3: self = .refused(try GroupRefusal(from: &reader))
         case 4: self = .slotNotOwned

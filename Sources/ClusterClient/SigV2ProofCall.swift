@@ -41,7 +41,8 @@ package struct SigV2ProofRequest: WireMessage, Equatable {
 }
 
 package enum SigV2ProofAnswer: WireMessage, Equatable {
-    case holds(owner: OwnerID)
+    /// The access key that made the signature, without its secret.
+    case holds(AccessKey)
     case differs
     /// No such access key, or it is disabled.
     case absent
@@ -51,9 +52,9 @@ package enum SigV2ProofAnswer: WireMessage, Equatable {
 
     package func encode(into writer: inout ByteWriter) {
         switch self {
-        case .holds(let owner):
+        case .holds(let key):
             writer.write(UInt8(1))
-            owner.encode(into: &writer)
+            key.encode(into: &writer)
         case .differs: writer.write(UInt8(2))
         case .absent: writer.write(UInt8(3))
         case .slotNotOwned: writer.write(UInt8(4))
@@ -65,7 +66,7 @@ package enum SigV2ProofAnswer: WireMessage, Equatable {
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         switch try reader.read(UInt8.self) {
-        case 1: self = .holds(owner: try OwnerID(from: &reader))
+        case 1: self = .holds(try AccessKey(from: &reader))
         case 2: self = .differs
         case 3: self = .absent
         case 4: self = .slotNotOwned
@@ -77,7 +78,7 @@ package enum SigV2ProofAnswer: WireMessage, Equatable {
 
 /// What was found out of a signature of version 2.
 package enum SigV2Proof: Equatable, Sendable {
-    case holds(owner: OwnerID)
+    case holds(AccessKey)
     case differs
     /// No such access key, or it is disabled.
     case unknownKey

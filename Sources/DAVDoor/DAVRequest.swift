@@ -33,7 +33,7 @@ struct DAVRequest {
         _ people: PersonAuthenticator, _ signedIn: SignedInPerson
     ) {
         self.exchange = exchange
-        self.drives = drives
+        self.drives = DriveAccess(drives, lease: exchange.lease)
         self.locks = locks
         self.mounts = mounts
         self.sentFiles = sentFiles

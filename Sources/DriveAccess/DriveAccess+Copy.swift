@@ -142,7 +142,10 @@ extension DriveAccess {
     private func finish(
         _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
     ) async throws(DriveFault) -> LocatedItem {
-        try await DriveJobs(self, for: copy.subject, on: loop).finish(
+        do throws(AccessFault) { try await self.bytes.metadata.lease?.validate() } catch {
+            throw .access(error)
+        }
+        return try await DriveJobs(self, for: copy.subject, on: loop).finish(
             source, in: copy.sourceDrive, to: copy.target, in: copy.targetDrive, isMove: isMove,
             makesFolders: copy.makesFolders)
     }

@@ -116,7 +116,7 @@ extension DriveAccess {
 
     /// Whether a link works, or why it doesn't.
     package enum LinkState: Equatable, Sendable {
-        /// - `maker`: whose link it is now, with everything that they may do.
+        /// - `maker`: the link's creator, with everything that they may do.
         case works(maker: Subject)
         case expired
         /// It was used as often as it may.
@@ -124,6 +124,8 @@ extension DriveAccess {
         /// What it opens is in the trash.
         case itemDeleted
         case makerRemoved
+        /// The link works again when its creator is enabled.
+        case makerDisabled
         /// The maker couldn't make it now.
         case makerLostRole
     }
@@ -182,10 +184,13 @@ extension DriveAccess {
     private func state(
         of link: DriveLink, deadline: Instant
     ) async throws(DriveFault) -> LinkState {
-        guard let maker = try await self.maker(of: link, deadline: deadline) else {
-            return .makerRemoved
-        }
         do throws(DriveFault) {
+            let creator = try await self.ask(PersonQuery(link.maker), deadline: deadline)
+            guard !creator.isDisabled else {
+                return creator.isRemoved ? .makerRemoved : .makerDisabled
+            }
+            var maker = Subject(link.maker)
+            maker.teams = creator.teams
             let place = try await self.find(
                 ItemPath(from: link.item.number), in: link.item.drive, for: maker,
                 deadline: deadline
@@ -195,26 +200,6 @@ extension DriveAccess {
         } catch {
             guard case .refused = error else { throw error }
             return .makerLostRole
-        }
-    }
-
-    /// Whose link it is now; nil if the maker is gone. Links into the drive of a removed person belong to the heir.
-    private func maker(
-        of link: DriveLink, deadline: Instant
-    ) async throws(DriveFault) -> Subject? {
-        do throws(DriveFault) {
-            let person = try await self.ask(PersonQuery(link.maker), deadline: deadline)
-            guard person.isRemoved else {
-                var maker = Subject(link.maker)
-                maker.teams = person.teams
-                return maker
-            }
-            guard link.item.drive == link.maker.drive else { return nil }
-            let owner = try await self.ask(BucketQuery(link.item.drive), deadline: deadline).owner
-            return PersonName(owner.text).map { Subject($0) }
-        } catch {
-            guard case .refused = error else { throw error }
-            return nil
         }
     }
 }

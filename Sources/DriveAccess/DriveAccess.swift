@@ -13,7 +13,9 @@ package final class DriveAccess: Sendable {
     package let passwords: PasswordHashing
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
-    let pictures = Pictures()
+    let pictures: Pictures
+    /// The access of the whole process, if this one belongs to a request.
+    private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
 
     package init(_ objects: ObjectAccess) {
@@ -21,7 +23,22 @@ package final class DriveAccess: Sendable {
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = LinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects)
+        self.pictures = Pictures()
+        self.shared = nil
     }
+
+    /// The same access for one request. It commits nothing once the request's lease is revoked.
+    package init(_ drives: DriveAccess, lease: AccessLease) {
+        self.objects = ObjectAccess(drives.objects, lease: lease)
+        self.passwords = drives.passwords
+        self.linkPasswords = drives.linkPasswords
+        self.reads = drives.reads
+        self.pictures = drives.pictures
+        self.shared = drives.withoutLease
+    }
+
+    /// The access for work that outlives a request or is shared between requests.
+    var withoutLease: DriveAccess { self.shared ?? self }
 
     /// Asks the group of a drive or a person.
     package func ask<Asked: Query>(
@@ -111,8 +128,6 @@ package final class DriveAccess: Sendable {
         package var path: ItemPath
         package var drive: BucketName
         package var subject: Subject
-        /// By which the subject sends the file.
-        package var link: DriveLink?
         package var stated = StatedBody()
         package var attributes = ObjectAttributes()
         package var details = FileDetails()
@@ -143,6 +158,9 @@ package final class DriveAccess: Sendable {
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
             try await self.checkRoom(for: upload, deadline: deadline)
+        }
+        if !isOwn {
+            self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
         do throws(AccessFault) {
             outcome = try await self.store(
@@ -189,7 +207,7 @@ package final class DriveAccess: Sendable {
     ) async throws(AccessFault) -> (NewFile, WrittenBody) {
         guard let key = Self.uploadKey else { brokenInvariant("a constant is a key") }
         let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
-        let body = try await self.objects.bodies.write(
+        let body = try await self.objects.write(
             hashed ?? source, stated, for: BodyPurpose(key: key, bucket: bucket), on: loop,
             deadline: deadline)
         var details = details
@@ -205,7 +223,7 @@ package final class DriveAccess: Sendable {
         deadline: Instant
     ) async throws(AccessFault) -> DriveOutcome {
         let bodies = self.objects.bodies
-        let sender = LiveSubject(upload.subject, self, by: upload.link)
+        let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
             source, upload.stated, upload.attributes, upload.details, in: bucket, on: loop,
             deadline: deadline)
@@ -236,6 +254,56 @@ package final class DriveAccess: Sendable {
                 put(.upload(long.name.id, revision: long.revision, long.parts)), naming: long,
                 on: loop, deadline: body.commitDeadline
             ) { (outcome) throws(AccessFault) in outcome }
+        }
+    }
+
+    // MARK: Revoking transfers in progress (see `AccessLease`)
+
+    /// Requires that the subject can see an item for as long as the request runs.
+    package func requireReadPermission(to item: DriveItem, for subject: Subject) {
+        self.require(.readPermission, of: subject) { drives, subject, deadline in
+            _ = try await drives.find(
+                ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline)
+            return true
+        }
+    }
+
+    /// Requires that the subject may store files at a path for as long as the request runs.
+    package func requireWritePermission(
+        at path: ItemPath, in drive: BucketName, for subject: Subject
+    ) {
+        self.require(.writePermission, of: subject) { drives, subject, deadline in
+            let query = RoomQuery(for: 0, at: path, in: drive, by: subject)
+            let refusal = try await drives.ask(query, deadline: deadline).refusal
+            return refusal != .forbidden && refusal != .noSuchItem
+        }
+    }
+
+    /// Registers a check that gets the subject with their current teams. If the drive refuses one
+    /// of the check's queries, the permission counts as revoked.
+    func require(
+        _ requirement: AccessLease.Requirement, of subject: Subject,
+        _ check: @escaping @Sendable (DriveAccess, Subject, Instant) async throws -> Bool
+    ) {
+        let drives = self.withoutLease
+        let live = LiveSubject(subject, drives)
+        self.bytes.metadata.lease?.require(requirement) { deadline in
+            do {
+                return try await check(drives, try await live.current(deadline: deadline), deadline)
+            } catch DriveFault.refused {
+                return false
+            }
+        }
+    }
+
+    /// Requires that a link keeps working, with the same password and role, for as long as the
+    /// request runs.
+    package func requireLink(_ link: DriveLink, secret: String) {
+        let drives = self.withoutLease
+        self.bytes.metadata.lease?.require(.credential) { deadline in
+            let current = try await drives.link(secret, address: "", deadline: deadline)?.link
+            return current?.terms.role == link.terms.role
+                && (current?.password == nil || current?.password == link.password)
         }
     }
 }

@@ -10,10 +10,8 @@ package enum DriveFault: Error, Equatable, Sendable {
 }
 
 extension LiveSubject {
-    package convenience init(
-        _ subject: Subject, _ drives: DriveAccess, by link: DriveLink? = nil
-    ) {
-        self.init(subject, drives.bytes, by: link)
+    package convenience init(_ subject: Subject, _ drives: DriveAccess) {
+        self.init(subject, drives.bytes)
     }
 
     package func current(deadline: Instant) async throws(DriveFault) -> Subject {

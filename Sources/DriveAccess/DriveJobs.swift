@@ -19,9 +19,10 @@ package struct DriveJobs: Sendable {
     private let loop: any EventLoop
 
     package init(_ drives: DriveAccess, for subject: Subject, on loop: any EventLoop) {
-        self.drives = drives
+        // A job outlives its request. It stops when its user is disabled or loses the permission.
+        self.drives = drives.withoutLease
         self.subject = subject
-        self.live = LiveSubject(subject, drives)
+        self.live = LiveSubject(subject, drives.withoutLease)
         self.loop = loop
     }
 

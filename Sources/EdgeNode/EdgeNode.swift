@@ -52,7 +52,7 @@ package final class EdgeNode: Sendable {
                 ["path": MediaTypes.systemPath])
         }
         let authenticator = RequestAuthenticator(
-            environment: environment, source: cluster, clock: cluster.clock)
+            environment: environment, cluster: cluster)
         let drives = DriveAccess(access)
         self.drives = drives
         self.cluster = cluster

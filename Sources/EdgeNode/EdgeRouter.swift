@@ -143,13 +143,12 @@ final class EdgeRouter: HTTPResponder {
                 "request failed",
                 ["request": visit.id, "status": status.rawValue, "cause": cause])
         }
-        // Without the query, which has the signatures of links and presigned URLs.
         self.logger.debug(
             "request",
             [
                 "request": visit.id, "method": visit.head.method,
-                "path": String(decoding: visit.head.path, as: UTF8.self),
-                "status": status.rawValue, "received": visit.receivedBytes,
+                "path": visit.head.redactedPath, "status": status.rawValue,
+                "received": visit.receivedBytes,
                 "sent": visit.sentBytes, "client": visit.request.remoteAddress,
                 "microseconds": span.wholeNanoseconds / 1_000, "cause": visit.cause ?? "-",
             ])

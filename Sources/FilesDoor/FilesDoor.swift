@@ -48,9 +48,11 @@ package struct FilesDoor: Sendable {
             let signedIn = try await solving { () throws(Refusal) in
                 try await self.people.person(asking: exchange, deadline: exchange.deadline)
             }
-            let signer = signedIn == nil ? try await self.signer(of: exchange) : nil
-            let (route, captures) = try Self.route(
-                exchange.head, isSignedIn: signedIn != nil || signer != nil)
+            let (route, captures) = try Self.route(exchange.head, isSignedIn: signedIn != nil)
+            var signer: Subject?
+            if signedIn == nil, route.audience != .everybody {
+                signer = try await self.signer(of: exchange, route, captures)
+            }
             if signer == nil, PersonAuthenticator.isFromCookie(exchange.head),
                 route.audience != .everybody
             {
@@ -127,13 +129,28 @@ package struct FilesDoor: Sendable {
             maxAgeSeconds: 3_600)
     }
 
-    private func signer(of exchange: DoorExchange) async throws(Problem) -> Subject? {
+    /// Authenticates a request by its signed URL. Throws 401 if it has none that is valid.
+    private func signer(
+        of exchange: DoorExchange, _ route: FilesRoute, _ captures: [String]
+    ) async throws(Problem) -> Subject {
         let method = exchange.head.method == .head ? Method.get : exchange.head.method
-        return try await solving { () throws(DriveFault) in
-            try await SignedRequests(self.drives).subject(
-                asking: method.description, String(decoding: exchange.head.target, as: UTF8.self),
-                address: exchange.request.remoteAddress.host, deadline: exchange.deadline)
+        let session = try await solving { () throws(DriveFault) in
+            try await SignedRequests(self.drives).session(
+                signing: method.description, String(decoding: exchange.head.target, as: UTF8.self),
+                deadline: exchange.deadline
+            ) { route.signingDrive(for: captures, user: $0) }
         }
+        guard let session else { throw .notSignedIn }
+        let signedIn = try await solving { () throws(Refusal) in
+            try await self.people.person(
+                withSession: session.token, in: session.user.slot, for: exchange,
+                deadline: exchange.deadline)
+        }
+        guard let signedIn, signedIn.person.name == session.user else { throw .notSignedIn }
+        let address = exchange.request.remoteAddress.host
+        var subject = signedIn.subject(at: address)
+        subject.origin = RequestOrigin(address: address, label: "signed URL")
+        return subject
     }
 
     private static func route(
@@ -158,9 +175,9 @@ package struct FilesDoor: Sendable {
         let fewest = known.map(\.1.count).min()
         known.removeAll { $0.1.count != fewest }
         let found = known.first { $0.0.method == head.method }
-        // A stranger learns nothing but how to sign in.
-        guard isSignedIn || found?.0.audience == .everybody else { throw .notSignedIn }
         if let found { return found }
+        // A stranger learns nothing but how to sign in.
+        guard isSignedIn else { throw .notSignedIn }
         guard !known.isEmpty else {
             throw Problem(.notFound, "no-such-endpoint", "The files API has no such path")
         }

@@ -32,7 +32,7 @@ struct FilesRequest {
         _ captures: [String]
     ) throws(Problem) {
         self.exchange = exchange
-        self.drives = drives
+        self.drives = DriveAccess(drives, lease: exchange.lease)
         var accounts = accounts
         accounts.user = signedIn?.person.name
         accounts.origin = RequestOrigin(
@@ -48,11 +48,9 @@ struct FilesRequest {
     /// The request with what its person may do now. For requests that last: a session may end meanwhile, and teams change.
     func renewed() async throws(Problem) -> FilesRequest {
         var request = self
-        guard self.signer == nil else { return self }
         request.signedIn = try await solving { () throws(Refusal) in
             try await self.people.person(
-                asking: self.exchange,
-                deadline: self.exchange.loop.now + .seconds(10))
+                asking: self.exchange, deadline: self.exchange.loop.now + .seconds(10))
         }
         guard request.signedIn != nil else { throw .notSignedIn }
         return request

@@ -1,3 +1,4 @@
+import Catalog
 import HTTPSyntax
 import Primitives
 
@@ -9,7 +10,16 @@ package struct FilesRoute: Sendable {
     /// The path after `/v1/`. `{}` stands for one segment, and `{*}` for all that are left.
     package let pattern: [Substring]
     let audience: Audience
+    /// Nil: the operation takes no signed URLs.
+    private let signingDrive: SigningDrive?
     let operation: Operation
+
+    /// Which drive an operation addresses, and so whose key must have signed its URL.
+    enum SigningDrive {
+        /// The one in the first capture, `DRIVE:ID`.
+        case driveInPath
+        case ownDrive
+    }
 
     /// Who may call a route. `FilesDoor` checks it before the operation runs.
     enum Audience {
@@ -26,12 +36,24 @@ package struct FilesRoute: Sendable {
 
     init(
         _ method: Method, _ pattern: String, for audience: Audience = .sessions,
+        signedBy signingDrive: SigningDrive? = nil,
         _ operation: @escaping Operation
     ) {
         self.method = method
         self.pattern = pattern.splitBytes(separator: "/")
         self.audience = audience
+        self.signingDrive = signingDrive
         self.operation = operation
+    }
+
+    /// The only drive whose key may sign a URL with these captures for a user; `nil` if none may.
+    func signingDrive(for captures: [String], user: PersonName) -> BucketName? {
+        switch self.signingDrive {
+        case .driveInPath:
+            captures.first.flatMap { BucketName(String($0.prefix { $0 != ":" })) }
+        case .ownDrive: user.drive
+        case nil: nil
+        }
     }
 
     /// What stands for `{}` and `{*}`; nil where the path is another one.

@@ -22,27 +22,29 @@ package struct Authority: Sendable {
     package init(_ access: ObjectAccess) { self.access = access }
 
     /// Throws unless the principal may do this, by what the edge knew of the bucket at most a
-    /// second ago. For a drive of somebody else it asks the drive's group each time.
+    /// second ago. For a drive of somebody else it asks the drive's group each time, and again
+    /// while the request runs.
     ///
     /// - Parameter action: Amazon's name for an operation of S3 (`GetObject`), or the door's own.
     package func authorise(
-        _ principal: Principal, to action: String, _ resource: Resource, deadline: Instant
+        _ principal: Principal, to action: String, _ resource: Resource, for exchange: DoorExchange
     ) async throws(Refusal) {
-        let isAllowed: Bool
+        let name = resource.bucket
         do throws(AccessFault) {
             let bucket = try await self.access.buckets.knownBucket(
-                resource.bucket, deadline: deadline)
-            isAllowed =
-                if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) {
-                    true
-                } else if bucket.isDrive, let needed = Self.roleInDrives(for: action) {
-                    try await self.role(of: principal, in: bucket.name, deadline: deadline)
-                        .map { $0 >= needed } ?? false
-                } else {
-                    false
-                }
+                name, deadline: exchange.deadline)
+            if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
+            guard bucket.isDrive, let role = Self.roleInDrives(for: action),
+                let subject = principal.subject(at: ""),
+                try await self.has(subject, role, in: name, deadline: exchange.deadline)
+            else { throw AccessFault.forbidden }
+            let live = LiveSubject(subject, self.access)
+            exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
+                deadline in
+                let subject = try await live.latest(deadline: deadline)
+                return try await self.has(subject, role, in: name, deadline: deadline)
+            }
         } catch { throw Refusal(of: error) }
-        guard isAllowed else { throw Refusal(.forbidden) }
     }
 
     /// Throws unless the principal may create buckets, or the name is in use. Tools such as rclone
@@ -50,7 +52,7 @@ package struct Authority: Sendable {
     package func authoriseCreation(
         of name: BucketName, by principal: Principal, deadline: Instant
     ) async throws(Refusal) {
-        guard principal.accessKey?.isFromOperator != true,
+        guard principal.accessKey?.id.isFromOperator != true,
             let user = PersonName(principal.owner.text)
         else { return }
         let isAllowed: Bool
@@ -89,12 +91,12 @@ package struct Authority: Sendable {
         }
     }
 
-    /// The role on the drive's root, which holds for everything in it. Nil if the principal has none.
-    private func role(
-        of principal: Principal, in drive: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> DriveRole? {
-        guard let subject = principal.subject(at: "") else { return nil }
+    /// Whether the subject has at least this role on the drive's root, and so on everything in it.
+    private func has(
+        _ subject: Subject, _ role: DriveRole, in drive: BucketName, deadline: Instant
+    ) async throws(AccessFault) -> Bool {
         let query = DriveQuery(drive, for: subject)
-        return try await self.access.metadata.query(query, deadline: deadline).found?.role
+        let actual = try await self.access.metadata.query(query, deadline: deadline).found?.role
+        return actual.map { $0 >= role } ?? false
     }
 }

@@ -17,6 +17,8 @@ package final class DoorExchange {
     package let deadline: Instant
     /// The loop that the request is served on.
     package let loop: any EventLoop
+    /// The request's authorization. Bodies stop in both directions once it is revoked.
+    package let lease: AccessLease
 
     /// Of the response; nil before there is one.
     package private(set) var status: Status?
@@ -29,14 +31,14 @@ package final class DoorExchange {
 
     /// Told how many bytes of a body have moved; returns how long the transfer must pause. Nil: it has no limit.
     package var pace: ((Int) -> Duration?)?
-    /// Whether the client may have the rest of an object, asked before each piece. Nil: it may.
-    package var mayGoOn: (() async -> Bool)?
 
     /// Called before a response with stored bytes begins. Returns a refusal to prevent it.
     package var admitDownload: ((PlannedDownload) async -> Refusal?)?
 
     /// What the fields of an object's response take.
     private static let usualFieldBytes = 640
+    /// The most that is sent between two validations of the lease, however slow the client is.
+    private static let maxWriteBytes = 256 << 10
 
     private let exchange: HTTPExchange
     /// `Server` and `x-amz-id-2`.
@@ -56,6 +58,7 @@ package final class DoorExchange {
         self.deadline = deadline
         self.commonFields = commonFields
         self.loop = exchange.loop
+        self.lease = AccessLease(on: exchange.loop)
     }
 
     /// The fields that are the same in every response of a process.
@@ -110,22 +113,53 @@ package final class DoorExchange {
     /// Adds fields to every response to this request, errors included.
     package func extendFields(_ add: (inout FieldBlock) -> Void) { add(&self.commonFields) }
 
+    /// Requires that the request's credential stays valid for as long as the request runs.
+    ///
+    /// - Parameter check: Authenticates again. `false` or a client error revokes the lease.
+    package func requireCredential(
+        hasGracePeriod: Bool = false,
+        _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
+    ) {
+        self.lease.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
+            do { return try await check(deadline) } catch let refusal as Refusal
+                where refusal.status.rawValue < 500
+            {
+                return false
+            }
+        }
+    }
+
+    /// Whether this is a long poll or a WebSocket that has waited since it was authenticated.
+    var hasWaited: Bool { self.request.heldUntil != nil || self.status == .switchingProtocols }
+
     // MARK: The request's body
 
-    func readBody(upTo limit: Int) async throws(HTTPExchangeFault) -> [UInt8] {
-        let bytes = try await self.exchange.readBody(upTo: limit)
-        self.receivedBytes += UInt64(bytes.count)
-        await self.moved(bytes.count)
+    func readBody(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+        let bytes: [UInt8]
+        do throws(HTTPExchangeFault) { bytes = try await self.exchange.readBody(upTo: limit) } catch
+        {
+            throw BodyFault(error)
+        }
+        try await self.received(bytes.count)
         return bytes
     }
 
-    func readBody(
-        into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(HTTPExchangeFault) -> Int {
-        let count = try await self.exchange.readBody(into: &bytes, at: part)
+    func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyFault) -> Int {
+        let count: Int
+        do throws(HTTPExchangeFault) {
+            count = try await self.exchange.readBody(into: &bytes, at: part)
+        } catch { throw BodyFault(error) }
+        try await self.received(count)
+        return count
+    }
+
+    /// Validates the lease after the read, since a client may hold back its body for a long time.
+    private func received(_ count: Int) async throws(BodyFault) {
         self.receivedBytes += UInt64(count)
         await self.moved(count)
-        return count
+        do throws(AccessFault) { try await self.lease.validate() } catch {
+            throw error == .forbidden ? .revoked : .unavailable("\(error)")
+        }
     }
 
     // MARK: The response
@@ -206,7 +240,6 @@ package final class DoorExchange {
                 // Taken out, so that what is sent is not held while the next is fetched.
                 while let bytes = slice.take() {
                     try await self.write(bytes)
-                    if let mayGoOn, await !mayGoOn() { return self.cut("the right has ended") }
                     do throws(AccessFault) { slice = try await reader.next() } catch {
                         return self.cut("\(error)")
                     }
@@ -275,11 +308,19 @@ package final class DoorExchange {
     }
 
     private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeFault) {
-        let count = UInt64(bytes.count)
-        self.offeredBytes += count
-        try await self.exchange.write(bytes)
-        self.sentBytes += count
-        await self.moved(Int(clamping: count))
+        var rest = consume bytes
+        while !rest.isEmpty {
+            do throws(AccessFault) { try await self.lease.validate() } catch {
+                self.exchange.abort()
+                throw .aborted("\(error)")
+            }
+            let count = min(rest.count, Self.maxWriteBytes)
+            self.offeredBytes += UInt64(count)
+            try await self.exchange.write(rest.prefix(count))
+            rest = rest.count > count ? rest.dropFirst(count) : []
+            self.sentBytes += UInt64(count)
+            await self.moved(count)
+        }
     }
 
     private func moved(_ count: Int) async {

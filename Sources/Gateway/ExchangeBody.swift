@@ -16,10 +16,7 @@ package final class ExchangeBody: BodySource {
     package private(set) var refusal: Refusal?
 
     package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
-        let bytes: [UInt8]
-        do throws(HTTPExchangeFault) {
-            bytes = try await self.exchange.readBody(upTo: limit)
-        } catch { throw BodyFault(error) }
+        let bytes = try await self.exchange.readBody(upTo: limit)
         try self.take(bytes.count)
         return bytes
     }
@@ -27,10 +24,7 @@ package final class ExchangeBody: BodySource {
     package func read(
         into bytes: inout [UInt8], at part: Range<Int>
     ) async throws(BodyFault) -> Int {
-        let count: Int
-        do throws(HTTPExchangeFault) {
-            count = try await self.exchange.readBody(into: &bytes, at: part)
-        } catch { throw BodyFault(error) }
+        let count = try await self.exchange.readBody(into: &bytes, at: part)
         try self.take(count)
         return count
     }
@@ -51,6 +45,7 @@ extension BodyFault {
         case .bodyMalformed(let refusal): self = .malformed("\(refusal)")
         case .tooSlow: self = .tooSlow
         case .connection(let fault): self = .connection("\(fault)")
+        case .aborted(let reason): self = .connection(reason)
         case .bodyTooLarge, .outOfOrder, .lengthMismatch: self = .malformed("\(fault)")
         }
     }

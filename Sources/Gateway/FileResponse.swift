@@ -7,13 +7,12 @@ import Primitives
 /// Answers with the bytes of a file in a drive, for every door that lets people open files in a browser.
 package enum FileResponse {
     /// - Parameters:
-    ///   - link: by which the subject asks.
     ///   - isDownload: whether browsers save the file. They show it otherwise.
     ///   - stated: the modification time to send; nil: that of the file.
     ///   - tag: the entity tag to send; nil: `Item.tag`.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
-        by link: DriveLink? = nil, to exchange: DoorExchange, isDownload: Bool = false,
+        to exchange: DoorExchange, isDownload: Bool = false,
         modified stated: Timestamp? = nil, tag: String? = nil
     ) async throws(Refusal) {
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
@@ -38,9 +37,7 @@ package enum FileResponse {
             modified = stated ?? found.item.modified
             response.changed = found.item.updated
         }
-        let reading = LiveReading(
-            DriveItem(found.item.number, in: drive), by: subject, link, drives)
-        exchange.mayGoOn = { await reading.mayGoOn() }
+        drives.requireReadPermission(to: DriveItem(found.item.number, in: drive), for: subject)
         try await response.serve(
             FoundObject(head.with(tag, modified: modified).named(found.item.name), object.manifest),
             in: drive,

@@ -14,6 +14,7 @@ package enum FolderResponse {
         to exchange: DoorExchange
     ) async throws(Refusal) {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
+        drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
         let prepared: ZipDownload?
         do throws(DriveFault) {
@@ -75,6 +76,7 @@ package enum FolderResponse {
         to exchange: DoorExchange, statesHashes: Bool = false
     ) async throws(Refusal) {
         drives.reads.note(folder.item, in: drive, by: subject, on: exchange.loop)
+        drives.requireReadPermission(to: DriveItem(folder.item.number, in: drive), for: subject)
         let name = self.name(of: folder, in: drive)
         let fields = self.fields("application/x-tar", "\(name).tar", exchange)
         guard exchange.head.method != .head else { return await exchange.respond(.ok, fields) }

@@ -11,8 +11,8 @@ package struct Principal: Equatable, Sendable {
     package let teams: [Membership]
     /// What the audit log calls the key or the session.
     package let label: String
-    /// The access key that signed the request, or `nil` for other credentials.
-    private(set) var accessKey: AccessKeyID?
+    /// The access key that signed the request, without its secret, or `nil` for other credentials.
+    package private(set) var accessKey: AccessKey?
 
     package init(_ owner: OwnerID, teams: [Membership] = [], label: String = "") {
         self.owner = owner
@@ -20,8 +20,8 @@ package struct Principal: Equatable, Sendable {
         self.label = label
     }
 
-    init(_ owner: OwnerID, teams: [Membership], accessKey: AccessKeyID) {
-        self.init(owner, teams: teams, label: accessKey.text)
+    init(_ accessKey: AccessKey, teams: [Membership]) {
+        self.init(accessKey.owner, teams: teams, label: accessKey.id.text)
         self.accessKey = accessKey
     }
 
@@ -42,6 +42,8 @@ extension ObjectAccess {
     package convenience init(
         _ access: ObjectAccess, for principal: Principal, _ exchange: DoorExchange
     ) {
-        self.init(access, for: principal.subject(at: exchange.request.remoteAddress.host))
+        self.init(
+            access, lease: exchange.lease,
+            for: principal.subject(at: exchange.request.remoteAddress.host))
     }
 }

@@ -50,6 +50,8 @@ extension Refusal {
         case .tooSlow: self.init(.bodyTooSlow)
         // Only the log receives it, since the connection is gone.
         case .connection(let reason): self.init(.bodyTooSlow, cause: reason)
+        case .revoked: self.init(.forbidden, "Access was revoked during the upload")
+        case .unavailable(let reason): self.init(.unavailable, cause: reason)
         }
     }
 

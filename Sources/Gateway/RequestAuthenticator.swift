@@ -18,41 +18,12 @@ package struct Requester: Sendable {
     package let isPresigned: Bool
 }
 
-/// Returns the keys that check one day's signatures.
-package protocol SigningKeySource: Sendable {
-    /// Nil if there is no such access key, or if it is disabled.
-    func signingKey(
-        of accessKey: AccessKeyID, scope: SigV4Scope, deadline: Instant
-    ) async throws(ClusterFault) -> (owner: OwnerID, key: SigV4SigningKey)?
-
-    /// Whether the key made a signature of version 2 over `text`.
-    func sigV2Proof(
-        of accessKey: AccessKeyID, over text: [UInt8], signature: [UInt8], deadline: Instant
-    ) async throws(ClusterFault) -> SigV2Proof
-
-    /// The owner, if that is a person.
-    func person(_ owner: OwnerID, deadline: Instant) async throws(ClusterFault) -> Person?
-}
-
-extension ClusterClient: SigningKeySource {
-    package func person(
-        _ owner: OwnerID, deadline: Instant
-    ) async throws(ClusterFault) -> Person? {
-        // Nobody can be called by a reserved name, such as that of the first key's owner.
-        guard !PersonName.reserved.contains(owner.text), let person = PersonName(owner.text) else {
-            return nil
-        }
-        return try await self.query(PersonQuery(person), deadline: deadline).found
-    }
-}
-
 /// Finds out who signed a request. For Signature Version 4 it fetches the key of a day and a region
 /// from metadata and uses it for a second. A signature of version 2 is checked by a meta node,
 /// whose verdict is used for as long. The secrets themselves never reach an edge.
 package final class RequestAuthenticator: Sendable {
     private let environment: any Environment
-    private let source: any SigningKeySource
-    private let clock: ClockView
+    private let cluster: ClusterClient
     private let rules = SigV4Rules()
     private let known = FactCache<KeyName, KnownKey, ClusterFault>(
         lifetime: RequestAuthenticator.keyLifetime, mostFacts: RequestAuthenticator.mostKeys,
@@ -96,13 +67,12 @@ package final class RequestAuthenticator: Sendable {
         let key: SigV4SigningKey
     }
 
-    package init(
-        environment: any Environment, source: any SigningKeySource, clock: ClockView
-    ) {
+    package init(environment: any Environment, cluster: ClusterClient) {
         self.environment = environment
-        self.source = source
-        self.clock = clock
+        self.cluster = cluster
     }
+
+    private var clock: ClockView { self.cluster.clock }
 
     /// The time by which signatures and policies are checked.
     package var wallClock: Timestamp { self.environment.wallClock }
@@ -120,8 +90,7 @@ package final class RequestAuthenticator: Sendable {
         if let old { return try await self.authenticate(old, exchange) }
         guard let claim = new else { throw Refusal(.forbidden) }
         try self.clock.mustBeFitForEdges()
-        let (principal, key) = try await self.key(
-            of: claim.accessKey, claim.scope, deadline: exchange.deadline)
+        let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
         let verdict = claim.verdict(
             on: request, key: key, now: self.environment.wallClock, rules: self.rules,
             using: OpenSSLPrimitives())
@@ -143,8 +112,7 @@ package final class RequestAuthenticator: Sendable {
             throw Refusal(of: refusal)
         }
         let signer = try await self.signer(
-            of: claim.accessKey, proving: claim.stringToSign, claim.signature,
-            deadline: exchange.deadline)
+            of: claim.accessKey, proving: claim.stringToSign, claim.signature, for: exchange)
         guard let signer else {
             var refusal = Refusal(.wrongSignature)
             refusal.details = [.init("StringToSign", claim.stringToSign)]
@@ -162,7 +130,7 @@ package final class RequestAuthenticator: Sendable {
     ///   - policy: in Base64, as it was sent.
     ///   - field: the value of a form's field, by its name in lower case.
     package func signer(
-        ofPolicy policy: String, _ field: (String) -> String?, deadline: Instant
+        ofPolicy policy: String, _ field: (String) -> String?, for exchange: DoorExchange
     ) async throws(Refusal) -> Principal {
         try self.clock.mustBeFitForEdges()
         if let accessKey = field("awsaccesskeyid") {
@@ -170,7 +138,7 @@ package final class RequestAuthenticator: Sendable {
                 signature.count == SigV2Claim.signatureBytes
             else { throw Refusal(.wrongSignature) }
             let signer = try await self.signer(
-                of: accessKey, proving: policy, signature, deadline: deadline)
+                of: accessKey, proving: policy, signature, for: exchange)
             guard let signer else { throw Refusal(.wrongSignature) }
             return signer
         }
@@ -178,15 +146,24 @@ package final class RequestAuthenticator: Sendable {
         do throws(SigV4Refusal) { claim = try SigV4FormClaim.read(field) } catch {
             throw Refusal(of: error)
         }
-        let (principal, key) = try await self.key(
-            of: claim.accessKey, claim.scope, deadline: deadline)
+        let (principal, key) = try await self.key(of: claim.accessKey, claim.scope, for: exchange)
         guard claim.holds(for: policy, key: key, using: OpenSSLPrimitives()) else {
             throw Refusal(.wrongSignature)
         }
         return principal
     }
 
-    /// Nil if the key did not make the signature.
+    /// Nil if the key did not make the signature. The request stops if the key is revoked later.
+    private func signer(
+        of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: DoorExchange
+    ) async throws(Refusal) -> Principal? {
+        exchange.requireCredential {
+            try await self.signer(of: accessKey, proving: text, signature, deadline: $0) != nil
+        }
+        return try await self.signer(
+            of: accessKey, proving: text, signature, deadline: exchange.deadline)
+    }
+
     private func signer(
         of accessKey: String, proving text: String, _ signature: [UInt8], deadline: Instant
     ) async throws(Refusal) -> Principal? {
@@ -201,14 +178,12 @@ package final class RequestAuthenticator: Sendable {
         do throws(ClusterFault) {
             verdict = try await self.proofs.fact(name, in: self.environment, deadline: deadline) {
                 () async throws(ClusterFault) -> SigV2Verdict? in
-                let proof = try await self.source.sigV2Proof(
+                let proof = try await self.cluster.sigV2Proof(
                     of: id, over: text, signature: signature, deadline: deadline)
                 switch proof {
-                case .holds(let owner):
-                    let person = try await self.source.person(owner, deadline: deadline)
-                    guard person?.isDisabled != true else { return .unknownKey }
-                    return .holds(
-                        Principal(owner, teams: person?.teams ?? [], accessKey: id))
+                case .holds(let key):
+                    let principal = try await self.principal(of: key, deadline: deadline)
+                    return principal.map { .holds($0) } ?? .unknownKey
                 case .differs: return .differs
                 case .unknownKey: return .unknownKey
                 }
@@ -223,6 +198,29 @@ package final class RequestAuthenticator: Sendable {
 
     // MARK: Keys
 
+    /// Who acts with a key; `nil` if its owner is disabled or has got a new password since.
+    private func principal(
+        of key: AccessKey, deadline: Instant
+    ) async throws(ClusterFault) -> Principal? {
+        let user = try await self.cluster.person(key.owner, deadline: deadline)
+        // Backups include the files of disabled users.
+        guard user?.isDisabled != true || key.id.isForBackup, !key.isRevoked(by: user) else {
+            return nil
+        }
+        return Principal(key, teams: user?.teams ?? [])
+    }
+
+    /// Looks up a key for a request, which stops if the key is revoked later.
+    private func key(
+        of name: String, _ scope: SigV4Scope, for exchange: DoorExchange
+    ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
+        exchange.requireCredential { deadline in
+            _ = try await self.key(of: name, scope, deadline: deadline)
+            return true
+        }
+        return try await self.key(of: name, scope, deadline: exchange.deadline)
+    }
+
     private func key(
         of name: String, _ scope: SigV4Scope, deadline: Instant
     ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
@@ -236,15 +234,11 @@ package final class RequestAuthenticator: Sendable {
                 KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
             ) { () async throws(ClusterFault) -> KnownKey? in
                 guard
-                    let found = try await self.source.signingKey(
-                        of: accessKey, scope: scope, deadline: deadline)
+                    let (stored, key) = try await self.cluster.signingKey(
+                        of: accessKey, scope: scope, deadline: deadline),
+                    let principal = try await self.principal(of: stored, deadline: deadline)
                 else { return nil }
-                let person = try await self.source.person(found.owner, deadline: deadline)
-                // The files of people who are disabled are saved as well.
-                guard person?.isDisabled != true || accessKey.isForBackup else { return nil }
-                let principal = Principal(
-                    found.owner, teams: person?.teams ?? [], accessKey: accessKey)
-                return KnownKey(principal: principal, key: found.key)
+                return KnownKey(principal: principal, key: key)
             }
         } catch { throw Refusal(of: error) }
         guard let found else { throw Refusal(of: unknown) }

@@ -40,6 +40,8 @@ package enum HTTPExchangeFault: Error, Equatable, Sendable {
     case tooSlow
     /// The body is longer than the caller would take. Nothing more of it is read.
     case bodyTooLarge(limit: Int)
+    /// The responder has cut the connection, for this reason.
+    case aborted(String)
     /// A second response, or one that goes on after its end.
     case outOfOrder
     /// The bytes written are not as many as stated; the connection is cut if a client could see it.
@@ -52,7 +54,7 @@ package enum HTTPExchangeFault: Error, Equatable, Sendable {
         case .bodyMalformed(let refusal): refusal.status
         case .tooSlow: .requestTimeout
         case .bodyTooLarge: .contentTooLarge
-        case .connection, .outOfOrder, .lengthMismatch: nil
+        case .connection, .aborted, .outOfOrder, .lengthMismatch: nil
         }
     }
 }

@@ -22,7 +22,9 @@ extension LinkDoor {
             now: self.environment.wallClock)
         if let refusal = link.refusal(of: request) { throw Refusal(of: refusal) }
         let (bucket, _) = try Self.target(Self.anyName(under: rawPath))
-        if let refusal = try await self.withdrawal(of: link, into: bucket, exchange) {
+        if let refusal = try await self.withdrawal(
+            of: link, into: bucket, deadline: exchange.deadline)
+        {
             throw Refusal(of: refusal)
         }
         await Self.respond(["holds": true], to: exchange)

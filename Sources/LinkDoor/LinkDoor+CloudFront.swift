@@ -72,18 +72,14 @@ extension LinkDoor {
         guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
             throw self.refused(.beyondGrant)
         }
-        let scope: LinkScope
-        do throws(AccessFault) {
-            scope = try await self.scopes.scope(of: bucket, deadline: exchange.deadline)
-        } catch { throw Refusal(of: error) }
-        let mayRead = Authority.allows(
-            Principal(signer.grant.owner), to: "GetObject",
-            .object(ObjectName(bucket: bucket, key: key)), ownedBy: scope.bucket.owner)
-        guard mayRead else { throw self.refused(.beyondGrant) }
-        let isRevoked =
-            !scope.revoked.isEmpty
-            && scope.revoked.contains(claim.number(for: request, sha256: SHA256.hash))
-        if isRevoked { throw self.refused(.revoked) }
+        let object = ObjectName(bucket: bucket, key: key)
+        try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
+        exchange.requireCredential(hasGracePeriod: true) { deadline in
+            let current = try await self.signers.signers(deadline: deadline)[claim.keyID]
+            guard current?.publicKey.bytes == signer.publicKey.bytes else { return false }
+            try await self.checkAccess(of: claim, signer, to: object, request, deadline)
+            return true
+        }
         self.metrics.allowed()
         var response = ObjectResponse()
         response.overrides =
@@ -94,6 +90,25 @@ extension LinkDoor {
         response.ranges = .several
         try await response.serve(
             HashedObject(key, in: bucket), of: self.access, to: exchange)
+    }
+
+    /// Throws unless the signer owns the object's bucket and is enabled, and the URL isn't revoked.
+    private func checkAccess(
+        of claim: CloudFrontClaim, _ signer: Signer, to object: ObjectName,
+        _ request: CloudFrontRequest, _ deadline: Instant
+    ) async throws(Refusal) {
+        let scope: LinkScope
+        do throws(AccessFault) {
+            scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
+        } catch { throw Refusal(of: error) }
+        let mayRead = Authority.allows(
+            Principal(signer.grant.owner), to: "GetObject", .object(object),
+            ownedBy: scope.bucket.owner)
+        guard mayRead else { throw self.refused(.beyondGrant) }
+        let isRevoked =
+            !scope.revoked.isEmpty
+            && scope.revoked.contains(claim.number(for: request, sha256: SHA256.hash))
+        if isRevoked || scope.isSuspended { throw self.refused(.revoked) }
     }
 
     /// The headers that the URL sets in place of stored ones, as far as the signer allows it. A

@@ -131,6 +131,10 @@ extension LinkDoor {
         let mayMake = Authority.allows(
             requester.principal, to: "MakeLink", .bucket(bucket.name), ownedBy: bucket.owner)
         guard mayMake else { throw Refusal(.forbidden) }
+        // A drive has no list of revoked bucket links.
+        guard !bucket.isDrive else {
+            throw Refusal(.invalidArgument, "This is a drive. Create a share link instead")
+        }
 
         var version: [UInt8]?
         if wanted.isForCurrentVersion { version = try await self.currentVersion(rawPath, exchange) }
@@ -141,7 +145,9 @@ extension LinkDoor {
             keyID: LinkKeyID(0), methods: wanted.methods, path: wanted.path,
             notBeforeSeconds: now.seconds + wanted.startsSeconds,
             expirySeconds: now.seconds + wanted.expiresSeconds,
-            epochs: Self.epochs(of: bucket.links), network: wanted.network,
+            epochs: Self.epochs(
+                of: bucket.links, keyEpoch: requester.principal.accessKey?.epoch ?? 0),
+            network: wanted.network,
             bodyLimitBytes: wanted.bodyLimitBytes, version: version)
         let query = try await self.sign(policy, deadline: exchange.deadline)
         await Self.respond(

@@ -75,7 +75,7 @@ extension LinkDoor {
             throw Refusal(.invalidBucketName)
         }
         try await self.authority.authorise(
-            requester.principal, to: "RevokeLink", .bucket(bucket), deadline: exchange.deadline)
+            requester.principal, to: "RevokeLink", .bucket(bucket), for: exchange)
         return bucket
     }
 

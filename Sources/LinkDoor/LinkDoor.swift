@@ -13,7 +13,7 @@ import Telemetry
 
 /// Serves signed links. A client that has a link may do what it says, and needs no account. An edge
 /// checks links by public keys alone; to make a link it asks a meta node.
-package struct LinkDoor: Sendable {
+package final class LinkDoor: Sendable {
     /// The paths of this door begin so.
     package static let pathPrefix = Array("/f/".utf8)
 
@@ -87,8 +87,18 @@ package struct LinkDoor: Sendable {
             from: IPAddress(exchange.request.remoteAddress.host), at: now)
         if let refusal { throw self.refused(refusal) }
         // Last, because it may have to ask metadata for the bucket.
-        if let refusal = try await self.withdrawal(of: link, into: bucket, exchange) {
+        if let refusal = try await self.withdrawal(
+            of: link, into: bucket, deadline: exchange.deadline)
+        {
             throw self.refused(refusal)
+        }
+        exchange.requireCredential(hasGracePeriod: true) { deadline in
+            guard try await self.key(known.link.policy.keyID, deadline: deadline) != nil else {
+                return false
+            }
+            let bucket = known.object.name.bucket
+            return try await self.withdrawal(of: known.link, into: bucket, deadline: deadline)
+                == nil
         }
         self.metrics.allowed()
         switch exchange.head.method {
@@ -106,22 +116,26 @@ package struct LinkDoor: Sendable {
         }
     }
 
-    /// Why a link is no longer valid: it, or all links into its bucket, was revoked.
+    /// Why a link is no longer valid: it, or all links into its bucket, was revoked, or the bucket's
+    /// owner is disabled.
     func withdrawal(
-        of link: Link, into bucket: BucketName, _ exchange: DoorExchange
+        of link: Link, into bucket: BucketName, deadline: Instant
     ) async throws(Refusal) -> LinkRefusal? {
         let scope: LinkScope
         do throws(AccessFault) {
-            scope = try await self.scopes.scope(of: bucket, deadline: exchange.deadline)
+            scope = try await self.scopes.scope(of: bucket, deadline: deadline)
         } catch { throw Refusal(of: error) }
         return link.withdrawal(
-            epochs: scope.epochs, isRevoked: scope.revoked.contains(link.policy.id.rawValue))
+            epochs: scope.epochs,
+            isRevoked: scope.isSuspended || scope.revoked.contains(link.policy.id.rawValue))
     }
 
-    /// Binds a link to one bucket. A bucket that is made with the same name later may have another
-    /// owner, and earlier links do not open it.
-    package static func epochs(of links: BucketLinks) -> LinkEpochs {
-        LinkEpochs(bucket: Epoch(links.epoch.rawValue), maker: Epoch(0))
+    /// Binds a link to one bucket and to its owner's password. Links open no later bucket of the
+    /// same name, which may have another owner, and are revoked with the owner's access keys.
+    ///
+    /// - Parameter keyEpoch: The owner's `Person.keyEpoch`; 0 if the owner is no user.
+    package static func epochs(of links: BucketLinks, keyEpoch: UInt32) -> LinkEpochs {
+        LinkEpochs(bucket: Epoch(links.epoch.rawValue), maker: Epoch(UInt64(keyEpoch)))
     }
 
     func refused(_ refusal: LinkRefusal) -> Refusal {
@@ -153,12 +167,7 @@ package struct LinkDoor: Sendable {
             read = try Link.read(rawQuery: Array(exchange.head.query ?? []))
         } catch { throw self.refused(error) }
         guard let link = read else { throw Refusal(.forbidden) }
-        let keys = try await self.keys.keys(deadline: exchange.deadline)
-        var key = keys[link.policy.keyID]
-        if key == nil {
-            key = await self.youngKeys.key(link.policy.keyID, deadline: exchange.deadline)
-        }
-        guard let key else {
+        guard let key = try await self.key(link.policy.keyID, deadline: exchange.deadline) else {
             throw self.refused(.unknownKey(link.policy.keyID))
         }
         if self.proven.contains(link, by: key) { return link }
@@ -167,6 +176,13 @@ package struct LinkDoor: Sendable {
         }
         self.proven.insert(link, by: key)
         return link
+    }
+
+    /// The public key that verifies links of this key ID; `nil` if there is none.
+    private func key(_ id: LinkKeyID, deadline: Instant) async throws(Refusal) -> Ed25519PublicKey?
+    {
+        if let key = try await self.keys.keys(deadline: deadline)[id] { return key }
+        return await self.youngKeys.key(id, deadline: deadline)
     }
 
     /// How long a client may keep a copy: no longer than a revoked link may still work, and never
@@ -217,7 +233,7 @@ package struct LinkDoor: Sendable {
         let options = try PutOptions(head)
         let stored: StoredObject
         do throws(AccessFault) {
-            stored = try await self.access.put(
+            stored = try await ObjectAccess(self.access, lease: exchange.lease).put(
                 key, in: bucket, body, options, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw body.refusal ?? Refusal(of: error) }
         var fields = exchange.makeFields()
@@ -231,7 +247,7 @@ package struct LinkDoor: Sendable {
     ) async throws(Refusal) {
         let precondition = try ObjectPrecondition(exchange.head.fields)
         do throws(AccessFault) {
-            try await self.access.delete(
+            try await ObjectAccess(self.access, lease: exchange.lease).delete(
                 key, in: bucket, precondition: precondition, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
         await exchange.respond(.noContent, exchange.makeFields())

@@ -11,15 +11,19 @@ package final class LinkScope: Sendable {
     package let links: BucketLinks
     /// The numbers of the links that were revoked one by one.
     package let revoked: Set<UInt64>
-
-    init(_ bucket: Bucket, links: BucketLinks? = nil, revoked: Set<UInt64> = []) {
-        self.bucket = bucket
-        self.links = links ?? bucket.links
-        self.revoked = revoked
-    }
-
     /// The epochs that valid links into the bucket have.
-    package var epochs: LinkEpochs { LinkDoor.epochs(of: self.links) }
+    package let epochs: LinkEpochs
+    /// Whether no link works, because the owner is disabled or the bucket is a drive.
+    package let isSuspended: Bool
+
+    /// - Parameter user: The bucket's owner, or `nil` if the owner is no user.
+    init(_ bucket: Bucket, user: Person?, links: BucketLinks, revoked: Set<UInt64>) {
+        self.bucket = bucket
+        self.links = links
+        self.revoked = revoked
+        self.epochs = LinkDoor.epochs(of: links, keyEpoch: user?.keyEpoch ?? 0)
+        self.isSuspended = user?.isDisabled == true || bucket.isDrive
+    }
 }
 
 /// Returns what scopes are made of.
@@ -30,6 +34,8 @@ package protocol LinkScopeSource: Sendable {
     func revokedLinks(
         of bucket: BucketName, deadline: Instant
     ) async throws(AccessFault) -> RevokedLinks?
+    /// The user who is this owner, or `nil` if the owner is no user.
+    func user(_ owner: OwnerID, deadline: Instant) async throws(AccessFault) -> Person?
 }
 
 extension Buckets: LinkScopeSource {}
@@ -55,9 +61,14 @@ package final class LinkScopes: Sendable {
         let revision: VersionID
     }
 
+    private struct List {
+        let links: BucketLinks
+        let revoked: Set<UInt64>
+    }
+
     private let environment: any Environment
     private let source: any LinkScopeSource
-    private let lists = FactCache<ListName, LinkScope, AccessFault>(
+    private let lists = FactCache<ListName, List, AccessFault>(
         lifetime: LinkScopes.listLifetime, mostFacts: LinkScopes.mostLists, mostAbsences: 0)
     private let scopes = FactCache<BucketName, LinkScope, AccessFault>(
         lifetime: LinkScopes.lifetime, lastAnswerLifetime: LinkScopes.lastAnswerLifetime,
@@ -93,15 +104,16 @@ package final class LinkScopes: Sendable {
         _ name: BucketName, deadline: Instant
     ) async throws(AccessFault) -> LinkScope? {
         let bucket = try await self.source.currentBucket(name, deadline: deadline)
-        guard bucket.links.revokedCount > 0 else { return LinkScope(bucket) }
-        let list = ListName(bucket: name, revision: bucket.links.revision)
-        return try await self.lists.fact(list, in: self.environment, deadline: deadline) {
-            () async throws(AccessFault) -> LinkScope? in
-            let found = try await self.source.revokedLinks(of: name, deadline: deadline)
-            return found.map { found in
-                LinkScope(
-                    bucket, links: found.links, revoked: Set(found.revoked.map(\.number)))
-            }
+        let user = try await self.source.user(bucket.owner, deadline: deadline)
+        guard bucket.links.revokedCount > 0 else {
+            return LinkScope(bucket, user: user, links: bucket.links, revoked: [])
         }
+        let key = ListName(bucket: name, revision: bucket.links.revision)
+        let list = try await self.lists.fact(key, in: self.environment, deadline: deadline) {
+            () async throws(AccessFault) -> List? in
+            let found = try await self.source.revokedLinks(of: name, deadline: deadline)
+            return found.map { List(links: $0.links, revoked: Set($0.revoked.map(\.number))) }
+        }
+        return list.map { LinkScope(bucket, user: user, links: $0.links, revoked: $0.revoked) }
     }
 }

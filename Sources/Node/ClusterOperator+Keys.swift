@@ -16,8 +16,11 @@ extension ClusterOperator {
     package func keys() async throws(OperatorFault) -> Keys {
         try await self.ask { () async throws(ClusterFault) in
             try await self.cluster.refreshTables(by: self.deadline)
+            let users = try await self.cluster.people(deadline: self.deadline)
+            let owners = Dictionary(users.map { ($0.name.owner, $0) }) { first, _ in first }
             return Keys(
-                accessKeys: try await self.cluster.accessKeys(deadline: self.deadline),
+                accessKeys: try await self.cluster.accessKeys(deadline: self.deadline)
+                    .filter { !$0.isRevoked(by: owners[$0.owner]) },
                 linkKeys: try await self.cluster.linkKeys(deadline: self.deadline))
         }
     }
@@ -39,8 +42,12 @@ extension ClusterOperator {
     func createAccessKey(
         _ id: AccessKeyID, for owner: OwnerID
     ) async throws(OperatorFault) -> String {
+        let epoch = try await self.ask { () async throws(ClusterFault) in
+            try await self.cluster.person(owner, deadline: self.deadline)?.keyEpoch ?? 0
+        }
         let made = try await self.enter(.accessKey(id)) { made async throws(OperatorFault) in
-            let key = AccessKey(id: id, owner: owner, state: .active, wrappedSecret: made.wrapped)
+            let key = AccessKey(
+                id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch)
             return KeyEntry(try await self.decide(CreateAccessKey(key)))
         }
         return String(decoding: made.told, as: UTF8.self)

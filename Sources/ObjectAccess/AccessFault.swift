@@ -74,6 +74,10 @@ package enum BodyFault: Error, Equatable, Sendable {
     case malformed(String)
     case tooSlow
     case connection(String)
+    /// The sender's access was revoked while the body arrived.
+    case revoked
+    /// The sender's access couldn't be checked again, for this reason.
+    case unavailable(String)
 }
 
 /// The bytes of a new object: a request's body, a file, or an array.

@@ -5,11 +5,14 @@ import Primitives
 /// Commands and queries for the groups, with their faults as `AccessFault`.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
+    /// Must be valid for every command; `nil` for work that belongs to no request.
+    package internal(set) var lease: AccessLease?
 
     package func submit<Asked: Command>(
         _ command: Asked, deadline: Instant
     ) async throws(AccessFault) -> Asked.Outcome {
-        try await self.asking { () throws(ClusterFault) in
+        try await self.lease?.validate()
+        return try await self.asking { () throws(ClusterFault) in
             try await self.cluster.submit(command, deadline: deadline)
         }
     }

@@ -44,13 +44,24 @@ package final class ObjectAccess: Sendable {
         self.caller = nil
     }
 
-    /// The same access for one caller. In a drive its calls do only what the caller may do, and the audit log names
+    /// The same access for one request. It commits nothing once the request's lease is revoked.
+    package convenience init(_ access: ObjectAccess, lease: AccessLease) {
+        self.init(access, lease, isForOwners: access.isForOwners, caller: access.caller)
+    }
+
+    /// The same for one caller. In a drive its calls do only what the caller may do, and the audit log names
     /// the caller.
     ///
     /// - Parameter caller: nil: somebody who can't have rights in drives.
-    package init(_ access: ObjectAccess, for caller: Subject?) {
+    package convenience init(_ access: ObjectAccess, lease: AccessLease, for caller: Subject?) {
+        self.init(access, lease, isForOwners: false, caller: caller.map { LiveSubject($0, access) })
+    }
+
+    private init(
+        _ access: ObjectAccess, _ lease: AccessLease, isForOwners: Bool, caller: LiveSubject?
+    ) {
         self.environment = access.environment
-        self.metadata = access.metadata
+        self.metadata = Metadata(cluster: access.metadata.cluster, lease: lease)
         self.counters = access.counters
         self.buckets = access.buckets
         self.bodies = access.bodies
@@ -59,8 +70,8 @@ package final class ObjectAccess: Sendable {
         self.chunkReader = access.chunkReader
         self.cache = access.cache
         self.readBudget = access.readBudget
-        self.isForOwners = false
-        self.caller = caller.map { LiveSubject($0, access) }
+        self.isForOwners = isForOwners
+        self.caller = caller
     }
 
     /// The deadline of a call that begins now.

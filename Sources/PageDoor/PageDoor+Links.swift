@@ -33,6 +33,7 @@ extension PageDoor {
         if let password = link.password, !LinkProof.isHeld(by: exchange.head, for: password, link) {
             return try await self.askForPassword(password, of: link, secret, exchange)
         }
+        self.drives.requireLink(link, secret: secret)
         let start = "/s/\(secret)"
         if exchange.head.method == .post, link.terms.role != .viewer {
             try await self.checkRoom(opened, exchange)
@@ -98,7 +99,7 @@ extension PageDoor {
         if !found.item.isFolder, !isBrowser || query != nil {
             return try await self.countingDownload(by: link, exchange) { () async throws(Refusal) in
                 try await FileResponse.serve(
-                    found, in: drive, for: subject, of: self.drives, by: link, to: exchange,
+                    found, in: drive, for: subject, of: self.drives, to: exchange,
                     isDownload: query?.hasPrefix("show") != true)
             }
         }
@@ -256,9 +257,8 @@ extension PageDoor {
             return Refusal(.invalidRequest, ItemName.fault(in: text))
         }
         let item = opened.link.item
-        var upload = DriveAccess.Upload(
+        let upload = DriveAccess.Upload(
             to: ItemPath(from: item.number, [name]), in: item.drive, by: opened.subject)
-        upload.link = opened.link
         do throws(DriveFault) {
             _ = try await self.drives.store(
                 file, upload, on: exchange.loop, deadline: exchange.deadline)

@@ -50,7 +50,9 @@ package struct PageDoor: Sendable {
         let path = exchange.head.path
         do throws(Refusal) {
             if path.starts(with: Self.linkPrefix) {
-                try await self.respond(toLink: exchange)
+                let drives = DriveAccess(self.drives, lease: exchange.lease)
+                try await Self(drives: drives, otherEdges: self.otherEdges).respond(
+                    toLink: exchange)
             } else if path.starts(with: Self.pagePrefix) {
                 try await self.sendFile(at: path.dropFirst(Self.pagePrefix.count), exchange)
             } else {

@@ -30,7 +30,7 @@ package struct S3Request {
     ) async throws(S3Refusal) {
         do throws(Refusal) {
             try await self.authority.authorise(
-                self.requester.principal, to: action, resource, deadline: self.deadline)
+                self.requester.principal, to: action, resource, for: self.exchange)
         } catch { throw S3Refusal(error) }
         guard let expected = self.fields.stated(expectation), expected != self.owner.text else {
             return

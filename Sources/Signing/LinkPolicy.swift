@@ -55,12 +55,12 @@ package enum LinkPath: Hashable, Sendable {
     }
 }
 
-/// The numbers that withdraw many links at once: a link is good while neither has grown since it
+/// The numbers that withdraw many links at once: a link is good while neither has changed since it
 /// was made.
 package struct LinkEpochs: Hashable, Sendable {
     /// Of the bucket: raised to withdraw all its links.
     package var bucket: Epoch
-    /// Of the person who made the link: raised to withdraw all of that person's links.
+    /// Of the person who made the link: changes to withdraw all of that person's links.
     package var maker: Epoch
     package init(bucket: Epoch, maker: Epoch) {
         self.bucket = bucket

@@ -118,6 +118,7 @@ package final class SimulatedCluster: Sendable {
             identityDirectory: Self.identityDirectory, dataDirectory: Self.dataDirectory)
         options.access = self.settings.access
         options.log = self.settings.log
+        options.logLevel = self.settings.logLevel
         options.segmentBytes = self.settings.segmentBytes
         options.reserveBytes = self.settings.reserveBytes
         options.sweep = self.settings.sweep
@@ -264,6 +265,7 @@ package struct SimulatedClusterSettings: Sendable {
     /// Short logs and segments, so that followers fall behind what is kept in memory, logs are cut,
     /// and segments end.
     package var log: MetaLogSettings
+    package var logLevel = LogLevel.info
     package var segmentBytes: UInt64 = 2 << 20
     package var reserveBytes: UInt64 = 1 << 20
     package var disk = DiskSpaceSettings()

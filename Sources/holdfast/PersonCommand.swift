@@ -24,9 +24,9 @@ struct PersonCommand {
             add      creates a person and a drive of the same name: 3 to 40 of a-z, 0-9, -
             promote  makes a person an administrator, who may manage other people
             demote   takes that away again. The last administrator stays one
-            disable  ends the sessions of a person, who can't sign in until enable
-            invite   ends a person's password, and prints a link to choose a new one
-            reset    sets a new password and ends all sessions
+            disable  suspends a user's sign-in, sessions, access keys and links until enable
+            invite   is like reset, but prints a link at which the user chooses the password
+            reset    sets a new password, and revokes all sessions and access keys
             remove   removes a person for good. The drive goes to OTHER, or is deleted
 
             allow-buckets lets a user create S3 buckets, and deny-buckets takes that away.

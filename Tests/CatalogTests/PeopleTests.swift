@@ -69,10 +69,9 @@ import Testing
         #expect(
             try world.group.apply(operation: Self.signIn(4))
                 == .init(CreatePersonSession.Outcome.signInRefused))
-        // Who was signed in before must sign in again.
+        // Enabling restores the suspended session, and not the revoked one.
         #expect(try world.send(Self.disable(false)) == .personChanged)
-        #expect(try !self.isSignedIn(3, world))
-        #expect(try world.ask(PersonSessionsQuery(of: ada)).found == [])
+        #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
     }
 
     @Test func `reauthentication renews a session's sign-in, and revives no revoked one`() throws {

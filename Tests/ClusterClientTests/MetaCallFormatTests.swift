@@ -33,6 +33,10 @@ import Wire
     private static let key: AccessKeyID = unwrap(AccessKeyID("AKID"))
     private static let root: OwnerID = unwrap(OwnerID("root"))
     private static let keyBytes = [UInt8](repeating: 0xab, count: 32)
+    private static let accessKey = AccessKey(
+        id: Self.key, owner: Self.root, state: .active, wrappedSecret: [], epoch: 7)
+    private static let accessKeyText =
+        "02" + "04000000414b4944" + "04000000726f6f74" + "01" + "00000000" + "07000000"
     private static let keyText = "20000000" + String(repeating: "ab", count: 32)
     private static let policy = LinkPolicy(
         id: LinkID(1), keyID: LinkKeyID(2), methods: .read, path: .exact(Array("photos/a".utf8)),
@@ -89,8 +93,8 @@ import Wire
             "01" + "01000000" + "04000000414b4944" + "080000003230323630313031" + "020000006575"),
         Sample(
             "signing key",
-            SigningKeyAnswer.found(owner: Self.root, SigV4SigningKey(derived: keyBytes)),
-            "01" + "04000000726f6f74" + Self.keyText),
+            SigningKeyAnswer.found(Self.accessKey, SigV4SigningKey(derived: keyBytes)),
+            "01" + Self.accessKeyText + Self.keyText),
         Sample("signing key absent", SigningKeyAnswer.absent, "02"),
         Sample("signing key refused", SigningKeyAnswer.refused(.tooLate), "0304"),
         Sample("signing key elsewhere", SigningKeyAnswer.slotNotOwned, "04"),
@@ -100,7 +104,7 @@ import Wire
                 group: GroupID(1), accessKey: Self.key, text: [7], signature: [8, 9]),
             "01" + "01000000" + "04000000414b4944" + "0100000007" + "020000000809"),
         Sample(
-            "signature holds", SigV2ProofAnswer.holds(owner: Self.root), "01" + "04000000726f6f74"),
+            "signature holds", SigV2ProofAnswer.holds(Self.accessKey), "01" + Self.accessKeyText),
         Sample("signature differs", SigV2ProofAnswer.differs, "02"),
         Sample("signature of no key", SigV2ProofAnswer.absent, "03"),
         Sample("signature elsewhere", SigV2ProofAnswer.slotNotOwned, "04"),

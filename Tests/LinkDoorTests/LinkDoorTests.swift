@@ -104,7 +104,8 @@ import Testing
                 wrappedKey: [])
         }
         #expect(
-            LinkDoor.epochs(of: buckets[0].links) != LinkDoor.epochs(of: buckets[1].links))
+            LinkDoor.epochs(of: buckets[0].links, keyEpoch: 0)
+                != LinkDoor.epochs(of: buckets[1].links, keyEpoch: 0))
     }
 
     @Test func `a link's path names a bucket and a key`() throws {

@@ -45,6 +45,8 @@ struct LinkScopesTests {
             }
         }
 
+        func user(_ owner: OwnerID, deadline: Instant) -> Person? { nil }
+
         private func answer(by deadline: Instant) async throws(AccessFault) {
             guard self.state.withLock(\.isSilent) else { return }
             do { try await self.loop.sleep(for: deadline - self.loop.now) } catch {}

@@ -6,27 +6,43 @@ internal import Wire
 package struct AccessKey: Equatable, Sendable {
     package let id: AccessKeyID
     package let owner: OwnerID
-    package let state: AccessKeyState
-    package let wrappedSecret: [UInt8]
+    package private(set) var state: AccessKeyState
+    package private(set) var wrappedSecret: [UInt8]
+    /// The owner's `Person.keyEpoch` when the key was created; 0 if the owner was no user.
+    package let epoch: UInt32
 
-    package init(id: AccessKeyID, owner: OwnerID, state: AccessKeyState, wrappedSecret: [UInt8]) {
+    package init(
+        id: AccessKeyID, owner: OwnerID, state: AccessKeyState, wrappedSecret: [UInt8],
+        epoch: UInt32 = 0
+    ) {
         self.id = id
         self.owner = owner
         self.state = state
         self.wrappedSecret = wrappedSecret
+        self.epoch = epoch
     }
 }
 
 extension AccessKey {
     package var withoutSecret: AccessKey { self.with(wrappedSecret: []) }
 
+    /// Whether a new password of the owner has revoked the key. Keys for backups are exempt.
+    ///
+    /// - Parameter user: The key's owner, or `nil` if the owner is no user.
+    package func isRevoked(by user: Person?) -> Bool {
+        !self.id.isForBackup && self.epoch != user?.keyEpoch ?? 0
+    }
+
     func with(wrappedSecret: [UInt8]) -> AccessKey {
-        AccessKey(id: self.id, owner: self.owner, state: self.state, wrappedSecret: wrappedSecret)
+        var key = self
+        key.wrappedSecret = wrappedSecret
+        return key
     }
 
     func with(_ state: AccessKeyState) -> AccessKey {
-        AccessKey(
-            id: self.id, owner: self.owner, state: state, wrappedSecret: self.wrappedSecret)
+        var key = self
+        key.state = state
+        return key
     }
 }
 
@@ -81,24 +97,28 @@ package enum LinkKeyAlgorithm: UInt8, Sendable {
 }
 
 extension AccessKey: WireMessage {
-    private static let formatVersion: UInt8 = 1
+    /// Version 2 adds the epoch at the end, and is used only if that isn't 0.
+    private static let versionWithEpoch: UInt8 = 2
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(Self.formatVersion)
+        writer.write(self.epoch == 0 ? 1 : Self.versionWithEpoch)
         writer.write(self.id)
         writer.write(self.owner)
         writer.write(self.state.rawValue)
         writer.writeBytes(self.wrappedSecret)
+        if self.epoch != 0 { writer.write(self.epoch) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        try reader.readVersion(Self.formatVersion)
+        let version = try reader.readVersion(upTo: Self.versionWithEpoch)
         let id = try AccessKeyID(from: &reader)
         let owner = try OwnerID(from: &reader)
         let state = try AccessKeyState(from: &reader)
         let secret = try reader.readBytes(
             field: "wrapped secret", limit: CatalogLimits.wrappedBytes)
-        self.init(id: id, owner: owner, state: state, wrappedSecret: Array(secret))
+        self.init(
+            id: id, owner: owner, state: state, wrappedSecret: Array(secret),
+            epoch: version >= Self.versionWithEpoch ? try reader.read() : 0)
     }
 }
 

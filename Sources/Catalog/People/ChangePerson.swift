@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Changes an account. Disabling a person ends all their sessions. People may change how others see them, and
+/// Changes an account. Disabling a user suspends all their credentials. People may change how others see them, and
 /// administrators everything.
 package struct ChangePerson: Command {
     package static let rules = CommandRules(
@@ -29,14 +29,15 @@ package struct ChangePerson: Command {
     }
 
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        guard var person = try entry.view.people.person(self.name) else { return .noSuchPerson }
+        guard var person = try entry.view.people.person(self.name), !person.isRemoved else {
+            return .noSuchPerson
+        }
         let before = person
         person.isAdministrator = self.changes.isAdministrator ?? person.isAdministrator
         person.isDisabled = self.changes.isDisabled ?? person.isDisabled
         person.mayCreateBuckets = self.changes.mayCreateBuckets ?? person.mayCreateBuckets
         person.displayName = self.changes.displayName ?? person.displayName
         person.email = self.changes.email ?? person.email
-        if person.isDisabled, !before.isDisabled { person.sessionEpoch += 1 }
         if person != before { try entry.set(person) }
         return .personChanged
     }
@@ -62,7 +63,11 @@ extension OpenEntry {
     func set(_ person: Person) throws(StoreFault) {
         try self.slotRows.set(
             PersonRows.self, CatalogKeys.person(person.name), to: person.encoded)
+        self.wakeClients(of: person.name)
     }
+
+    /// Wakes a user's long polls and WebSockets, which then check their credentials again.
+    func wakeClients(of user: PersonName) { self.invalidate(.drive(user.drive)) }
 }
 
 extension ChangePerson: WireMessage {

@@ -28,6 +28,7 @@ package struct EndPersonSession: Command {
         }
         guard let session else { return .noSuchSession }
         try CreatePersonSession.end(session, in: entry)
+        entry.wakeClients(of: self.person)
         return .sessionEnded
     }
 }

@@ -9,7 +9,7 @@ package struct Invitation: Equatable, Sendable {
     package let ends: Timestamp
 }
 
-/// Invites a person to choose a password. The one they had, and their sessions, end at once.
+/// Invites a person to choose a password. Their old password, sessions and access keys are revoked.
 package struct InvitePerson: Command {
     package static let rules = CommandRules(
         tag: 53, scope: .dataGroups, proposer: .operator, mayRepeat: true)
@@ -36,10 +36,9 @@ package struct InvitePerson: Command {
     package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
         guard var person = try entry.view.people.person(self.name) else { return .noSuchPerson }
         guard person.invitation?.token != self.token else { return .personInvited }
+        person.replacePassword(with: nil)
         person.invitation = Invitation(
             token: self.token, ends: entry.now + .seconds(Int64(self.lifetimeSeconds)))
-        person.password = nil
-        person.sessionEpoch += 1
         try entry.set(person)
         // Whoever lost the app for codes gets in again.
         if try entry.view.people.secondFactor(of: self.name) != nil {

@@ -6,7 +6,8 @@ package struct Person: Equatable, Sendable {
     package let name: PersonName
     package let created: Timestamp
     package var isAdministrator: Bool
-    /// A person who is disabled can't sign in, and their sessions and access keys open nothing.
+    /// A disabled user can't sign in. Their sessions, access keys, links and signed URLs are
+    /// suspended until they are enabled again.
     package var isDisabled = false
     /// Whether the user may create S3 buckets. Administrators always may.
     package var mayCreateBuckets = false
@@ -24,11 +25,22 @@ package struct Person: Equatable, Sendable {
     package var teams: [Membership] = []
     /// Sessions that were made in an earlier epoch have ended.
     package var sessionEpoch: UInt32 = 0
+    /// Access keys and bucket links that were created in another epoch are revoked.
+    package var keyEpoch: UInt32 = 0
 
     package init(name: PersonName, created: Timestamp, isAdministrator: Bool) {
         self.name = name
         self.created = created
         self.isAdministrator = isAdministrator
+    }
+
+    /// Sets or removes the password, and revokes the credentials that the old one could create.
+    mutating func replacePassword(with password: PasswordRecord?) {
+        // A user's first password leaves the keys that an operator has prepared for them.
+        if self.password != nil { self.keyEpoch += 1 }
+        self.sessionEpoch += 1
+        self.password = password
+        self.invitation = nil
     }
 
     package var withoutSecrets: Person {
@@ -59,12 +71,14 @@ package struct PasswordRecord: Equatable, Sendable {
 extension Person: WireMessage {
     /// Version 2 adds the teams at the end. A person without teams is written in version 1.
     private static let versionWithTeams: UInt8 = 2
-    private static let versionWithBuckets: UInt8 = 3
+    /// Version 3 adds the key epoch and the permission for buckets, and is used only if one is set.
+    private static let versionWithKeyEpoch: UInt8 = 3
 
     package func encode(into writer: inout ByteWriter) {
-        writer.write(
-            self.mayCreateBuckets
-                ? Self.versionWithBuckets : self.teams.isEmpty ? 1 : Self.versionWithTeams)
+        let version =
+            self.keyEpoch != 0 || self.mayCreateBuckets
+            ? Self.versionWithKeyEpoch : self.teams.isEmpty ? 1 : Self.versionWithTeams
+        writer.write(version)
         writer.write(self.name)
         writer.write(self.created)
         writer.write(self.isAdministrator)
@@ -75,11 +89,14 @@ extension Person: WireMessage {
         writer.writeOptionalMessage(self.invitation)
         writer.write(self.isRemoved)
         writer.write(self.sessionEpoch)
-        if !self.teams.isEmpty || self.mayCreateBuckets { writer.writeMessages(self.teams) }
+        if version >= Self.versionWithTeams { writer.writeMessages(self.teams) }
+        guard version >= Self.versionWithKeyEpoch else { return }
+        writer.write(self.keyEpoch)
+        writer.write(self.mayCreateBuckets)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        let version = try reader.readVersion(upTo: Self.versionWithBuckets)
+        let version = try reader.readVersion(upTo: Self.versionWithKeyEpoch)
         self.init(
             name: try PersonName(from: &reader), created: try reader.readTimestamp(),
             isAdministrator: try reader.readBool())
@@ -92,11 +109,13 @@ extension Person: WireMessage {
         self.invitation = try reader.readOptionalMessage()
         self.isRemoved = try reader.readBool()
         self.sessionEpoch = try reader.read()
-        self.mayCreateBuckets = version == Self.versionWithBuckets
         if version >= Self.versionWithTeams {
             self.teams = try reader.readMessages(
                 field: "teams", limit: CatalogLimits.teamsPerPerson)
         }
+        guard version >= Self.versionWithKeyEpoch else { return }
+        self.keyEpoch = try reader.read()
+        self.mayCreateBuckets = try reader.readBool()
     }
 }
 

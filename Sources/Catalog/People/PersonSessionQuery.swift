@@ -22,19 +22,27 @@ package struct PersonSessionQuery: Query {
         guard let found = try view.people.session(self.token, in: self.tokenSlot, at: now) else {
             return .absent
         }
-        return .found(SignedInPerson(session: found.session, person: found.person))
+        return .found(
+            SignedInPerson(
+                session: found.session, person: found.person,
+                hasTwoFactor: try view.people.secondFactor(of: found.person.name) != nil))
     }
 
     package static func withoutSecrets(_ answer: SignedInPerson) -> SignedInPerson {
-        SignedInPerson(session: answer.session, person: answer.person.withoutSecrets)
+        SignedInPerson(
+            session: answer.session, person: answer.person.withoutSecrets,
+            hasTwoFactor: answer.hasTwoFactor)
     }
 }
 
 package struct SignedInPerson: Equatable, Sendable {
     package let session: PersonSession
     package let person: Person
+    /// Whether the user has two-factor authentication turned on.
+    package let hasTwoFactor: Bool
 
-    package init(session: PersonSession, person: Person) {
+    package init(session: PersonSession, person: Person, hasTwoFactor: Bool = false) {
+        self.hasTwoFactor = hasTwoFactor
         self.session = session
         self.person = person
     }
@@ -61,9 +69,12 @@ extension SignedInPerson: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.session)
         writer.write(self.person)
+        writer.write(self.hasTwoFactor)
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.init(session: try PersonSession(from: &reader), person: try Person(from: &reader))
+        self.init(
+            session: try PersonSession(from: &reader), person: try Person(from: &reader),
+            hasTwoFactor: try reader.readBool())
     }
 }

@@ -31,10 +31,8 @@ package struct RemovePerson: Command {
         if !person.isRemoved {
             person.isRemoved = true
             person.isDisabled = true
-            person.password = nil
-            person.invitation = nil
             person.teams = []
-            person.sessionEpoch += 1
+            person.replacePassword(with: nil)
             try entry.set(person)
         }
         try entry.handOver(self.name.drive, from: self.name, to: self.heir)

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Sets the password of a person, and ends all their sessions. People may do this for themselves right after they
+/// Sets the password of a person, and revokes their sessions and access keys. People may do this for themselves right after they
 /// have given the old one.
 package struct SetPassword: Command {
     package static let rules = CommandRules(
@@ -30,9 +30,7 @@ package struct SetPassword: Command {
             return .noSuchPerson
         }
         guard person.password != self.password else { return .passwordSet }
-        person.password = self.password
-        person.invitation = nil
-        person.sessionEpoch += 1
+        person.replacePassword(with: self.password)
         try entry.set(person)
         return .passwordSet
     }

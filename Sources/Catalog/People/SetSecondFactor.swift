@@ -36,6 +36,7 @@ package struct SetSecondFactor: Command {
             if let refusal { return refusal }
         }
         try entry.set(self.factor, of: self.person)
+        entry.wakeClients(of: self.person)
         return .secondFactorSet
     }
 }

@@ -39,8 +39,7 @@ struct PushConnection {
             let tree = TreeWatch(exchange, drives, mounts) { () async throws(Refusal) in
                 try await people.person(
                     named: name, password: password, label: DAVDoor.sessionLabel(exchange.head),
-                    address: exchange.request.remoteAddress.host,
-                    deadline: exchange.loop.now + Self.stepTimeout)
+                    for: exchange, deadline: exchange.loop.now + Self.stepTimeout)
             }
             defer { tree.end() }
             try await self.serve(socket, tree, on: exchange.loop)

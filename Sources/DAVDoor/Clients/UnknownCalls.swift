@@ -1,3 +1,4 @@
+import Gateway
 import HTTPSyntax
 import Primitives
 import Synchronization
@@ -17,7 +18,7 @@ final class UnknownCalls: Sendable {
     init(_ logger: Logger) { self.logger = logger }
 
     func note(_ head: RequestHead) {
-        let words = String(decoding: head.path, as: UTF8.self).splitBytes(separator: "/")
+        let words = head.redactedPath.splitBytes(separator: "/")
         let isCall = words.first == "ocs"
         let path = "/" + (isCall ? words[...] : words.prefix(Self.pathWords)).joined(separator: "/")
         let agent = (head.fields.text("user-agent") ?? "").prefix(bytes: Self.agentBytes)

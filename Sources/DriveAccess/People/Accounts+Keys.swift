@@ -7,11 +7,22 @@ import Primitives
 extension Accounts {
     private static let mostKeys = 100
 
+    /// The owner's keys, without those that a new password has revoked.
     package func accessKeys(
         of owner: OwnerID, deadline: Instant
     ) async throws(AccountFault) -> [AccessKey] {
-        try await self.ask { () async throws(ClusterFault) in
-            try await self.cluster.accessKeys(deadline: deadline).filter { $0.owner == owner }
+        let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
+        return keys.filter { !$0.isRevoked(by: user) }
+    }
+
+    private func storedKeys(
+        of owner: OwnerID, deadline: Instant
+    ) async throws(AccountFault) -> (user: Person?, keys: [AccessKey]) {
+        try await self.ask { () async throws(ClusterFault) -> (user: Person?, keys: [AccessKey]) in
+            // Keys first: one that is newer than the user's row would look revoked.
+            let keys = try await self.cluster.accessKeys(deadline: deadline)
+            let user = try await self.cluster.person(owner, deadline: deadline)
+            return (user, keys.filter { $0.owner == owner })
         }
     }
 
@@ -19,7 +30,13 @@ extension Accounts {
     package func createAccessKey(
         for owner: OwnerID, by right: Right, deadline: Instant
     ) async throws(AccountFault) -> (id: AccessKeyID, secret: String) {
-        guard try await self.accessKeys(of: owner, deadline: deadline).count < Self.mostKeys else {
+        let (user, keys) = try await self.storedKeys(of: owner, deadline: deadline)
+        // Deleting revoked keys here bounds the rows of one owner.
+        for key in keys where key.isRevoked(by: user) {
+            _ = try await self.decide(
+                DeleteOwnAccessKey(key.id, of: owner), by: right, deadline: deadline)
+        }
+        guard keys.count(where: { !$0.isRevoked(by: user) }) < Self.mostKeys else {
             throw .tooManyKeys(Self.mostKeys)
         }
         let name = "HF" + Hex.encode(self.environment.randomBytes(9)).uppercased()
@@ -28,7 +45,9 @@ extension Accounts {
             let made = try await self.ask { () async throws(ClusterFault) in
                 try await self.cluster.make(.accessKey(id), deadline: deadline)
             }
-            let key = AccessKey(id: id, owner: owner, state: .active, wrappedSecret: made.wrapped)
+            let key = AccessKey(
+                id: id, owner: owner, state: .active, wrappedSecret: made.wrapped,
+                epoch: user?.keyEpoch ?? 0)
             switch try await self.decide(CreateAccessKey(key), by: right, deadline: deadline) {
             case .accessKeyCreated:
                 let drives = self.user.map { [$0.drive] } ?? []

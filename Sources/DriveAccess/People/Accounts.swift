@@ -260,7 +260,7 @@ package struct Accounts: Sendable {
 
     // MARK: Passwords
 
-    /// Sets a password, and ends all sessions of the person.
+    /// Sets a password, and revokes the user's sessions and access keys.
     package func setPassword(
         _ password: String, of name: PersonName, by right: Right, deadline: Instant
     ) async throws(AccountFault) {
@@ -275,7 +275,7 @@ package struct Accounts: Sendable {
         }
     }
 
-    /// Ends the password and the sessions of a person. Returns the secret by which they choose a new password.
+    /// Revokes a user's password, sessions and access keys. Returns the secret by which they choose a new password.
     package func invite(
         _ name: PersonName, isReset: Bool = true, by right: Right, deadline: Instant
     ) async throws(AccountFault) -> PersonalSecret {

@@ -90,6 +90,12 @@ package struct FileUploads: Sendable {
         guard upload.finished == nil else {
             return try await self.repeated(chunk, source, upload, name, by: subject, deadline)
         }
+        if name.bucket != subject.person.drive {
+            self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
+                _ = try await FileUploads(drives).upload(name, of: subject, deadline: deadline)
+                return true
+            }
+        }
         var stated = stated
         stated.sizeBytes = size
         let stored: StoredPart

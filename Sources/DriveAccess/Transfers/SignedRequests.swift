@@ -3,12 +3,11 @@ import Cryptography
 import IORuntime
 import ObjectAccess
 import Primitives
-import Wire
 
-/// Signs URLs for requests to one drive, so that a client may give them to a program without its session.
+/// Signs URLs for requests to one drive, so that a client may give them to a program without its session's token.
 ///
-/// Any edge checks a signature by the drive's own key. A request by a signed URL is one of the person who asked for the
-/// URL: it ends with their right, and the drive's group decides about it like about any other.
+/// Any edge checks a signature by the drive's own key. A signed URL names the session that asked for it, and a request
+/// by it counts as one of that session: it has the session's scope, and is suspended and revoked with the session.
 package struct SignedRequests: Sendable {
     /// How long a URL for reading works.
     package static let readLifetime: Duration = .seconds(300)
@@ -27,25 +26,28 @@ package struct SignedRequests: Sendable {
     /// - Parameters:
     ///   - path: percent-encoded.
     ///   - query: without a question mark; may be empty.
-    ///   - scope: of the session that asks. The URL opens no more than the session.
+    ///   - drive: the one that the path addresses.
     package func sign(
         _ method: String, _ path: String, query: String = "", in drive: BucketName,
-        by person: Person, within scope: AccessScope?, for lifetime: Duration, deadline: Instant
+        for session: PersonSession, lifetime: Duration, deadline: Instant
     ) async throws(DriveFault) -> String {
         let end = (self.drives.environment.wallClock + lifetime).seconds
-        let limits = scope.map { "scope=\(Hex.encode($0.encoded))&" } ?? ""
-        let terms =
-            limits
-            + "drive=\(drive)&person=\(person.name)&epoch=\(person.sessionEpoch)&until=\(end)"
+        let id = Base64.encodeForURL(session.token.sha256)
+        let terms = "user=\(session.person)&session=\(id)&until=\(end)"
         let target = "\(path)?\(query.isEmpty ? terms : "\(query)&\(terms)")"
         let proof = try await self.proof(of: "\(method) \(target)", in: drive, deadline)
         return target + Self.mark + Base64.encodeForURL(proof)
     }
 
-    /// Who asks by a signed URL; nil where the URL has no signature, or one that doesn't hold.
-    package func subject(
-        asking method: String, _ target: String, address: String, deadline: Instant
-    ) async throws(DriveFault) -> Subject? {
+    /// Verifies a signed URL. The caller must still check that its session is valid.
+    ///
+    /// - Parameter drive: Returns the drive that the request addresses when this user sends it, or
+    ///   `nil` if the endpoint takes no signed URLs. Only that drive's key is accepted.
+    /// - Returns: The session that the URL names, or `nil` if the URL is unsigned, expired or forged.
+    package func session(
+        signing method: String, _ target: String, deadline: Instant,
+        drive: (PersonName) -> BucketName?
+    ) async throws(DriveFault) -> (user: PersonName, token: SessionToken)? {
         guard let place = target.lastIndex(of: "&"), target[place...].hasPrefix(Self.mark) else {
             return nil
         }
@@ -59,49 +61,25 @@ package struct SignedRequests: Sendable {
             query.split(separator: "&").last { $0.hasPrefix(name + "=") }
                 .map { String($0.dropFirst(name.utf8.count + 1)) }
         }
-        guard let drive = parameter("drive").flatMap({ BucketName($0) }),
-            let name = parameter("person").flatMap({ PersonName($0) }),
-            let epoch = parameter("epoch").flatMap({ UInt32($0) }),
+        guard let user = parameter("user").flatMap({ PersonName($0) }), let drive = drive(user),
+            let id = parameter("session").flatMap({ Base64.decodeForURL($0) }),
+            let token = SessionToken(sha256: id),
             let end = parameter("until").flatMap({ Int64($0) }),
             end > self.drives.environment.wallClock.seconds
         else { return nil }
-        let expected: [UInt8]
         do throws(DriveFault) {
-            expected = try await self.proof(of: "\(method) \(text)", in: drive, deadline)
+            let expected = try await self.proof(of: "\(method) \(text)", in: drive, deadline)
+            return ConstantTime.equal(proof, expected) ? (user, token) : nil
         } catch {
             if case .refused = error { return nil }
             throw error
         }
-        guard ConstantTime.equal(proof, expected) else { return nil }
-        var subject = Subject(name)
-        do throws(DriveFault) {
-            let person = try await self.drives.ask(PersonQuery(name), deadline: deadline)
-            // A new password ends what was signed before, like sessions.
-            guard !person.isDisabled, person.sessionEpoch == epoch else { return nil }
-            subject.teams = person.teams
-        } catch {
-            if case .refused = error { return nil }
-            throw error
-        }
-        if let text = parameter("scope") {
-            do throws(FormatFault) {
-                subject.scope = try AccessScope(decoding: Hex.decode(text) ?? [])
-            } catch { return nil }
-        }
-        subject.origin = RequestOrigin(address: address, label: "signed URL")
-        return subject
     }
 
     private func proof(
         of text: String, in drive: BucketName, _ deadline: Instant
     ) async throws(DriveFault) -> [UInt8] {
-        do throws(AccessFault) {
-            let bucket = try await self.drives.bytes.buckets.open(drive, deadline: deadline)
-            guard bucket.bucket.isDrive else { throw AccessFault.noSuchBucket(drive) }
-            return bucket.proof(of: Array(text.utf8), for: Self.purpose)
-        } catch {
-            if case .noSuchBucket = error { throw .refused(.noSuchDrive) }
-            throw .access(error)
-        }
+        try await self.drives.open(drive, deadline: deadline)
+            .proof(of: Array(text.utf8), for: Self.purpose)
     }
 }

@@ -70,11 +70,13 @@ enum ArchiveOperations {
                 throw .refused(refusal)
             }
         }
+        request.drives.requireWritePermission(at: file.path, in: file.drive, for: subject)
         let body = ExchangeBody(request.exchange)
         let (report, fault) = await TarUpload(
             into: file.path, of: file.drive, by: subject, request.drives,
             on: request.exchange.loop
         ).run(body)
+        if fault == .body(.revoked) { throw Problem(Refusal(of: BodyFault.revoked)) }
         if let fault, report.files == 0, report.folders == 0 {
             switch fault {
             case .body(let fault): throw Problem(body.refusal ?? Refusal(of: fault))

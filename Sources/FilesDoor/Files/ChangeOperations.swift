@@ -81,7 +81,9 @@ enum ChangeOperations {
         let watch: DriveWatch
         // Begins before the look, so that nothing is missed in between.
         do throws(ClusterFault) {
-            watch = try await watchers.watch([folder.drive], deadline: deadline)
+            // The user's own drive reports the revocation of their credentials.
+            watch = try await watchers.watch(
+                [folder.drive, subject.person.drive], deadline: deadline)
         } catch { throw Problem(Refusal(of: error)) }
         let found: FoundItem
         do throws(DriveFault) {

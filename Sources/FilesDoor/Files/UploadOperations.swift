@@ -339,7 +339,7 @@ enum UploadOperations {
     static func chunks(
         of upload: FileUpload, _ name: UploadName, hashes: [[UInt8]]?, _ request: FilesRequest
     ) async throws(Problem) -> [Chunk] {
-        guard let person = request.signedIn?.person else { throw .notSignedIn }
+        guard let session = request.signedIn?.session else { throw .notSignedIn }
         var chunks: [Chunk] = []
         for place in 1...upload.plan.chunkCount {
             guard let number = PartNumber(place), let size = upload.plan.size(of: number) else {
@@ -353,8 +353,7 @@ enum UploadOperations {
             let target = try await solving { () throws(DriveFault) in
                 try await SignedRequests(request.drives).sign(
                     "PUT", "/v1/uploads/\(self.id(name))/chunks/\(place)", query: query,
-                    in: name.bucket, by: person, within: request.signedIn?.session.scope,
-                    for: SignedRequests.uploadLifetime,
+                    in: name.bucket, for: session, lifetime: SignedRequests.uploadLifetime,
                     deadline: request.exchange.deadline)
             }
             chunks.append(Chunk(number: place, size: size, url: request.exchange.url(of: target)))

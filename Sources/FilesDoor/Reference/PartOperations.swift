@@ -37,7 +37,7 @@ enum PartOperations {
 
     /// `POST /api/get-presigned-url {fileName, uploadId, partNumber}`.
     static func sign(_ request: FilesRequest) async throws(Problem) {
-        guard let person = request.signedIn?.person else { throw .notSignedIn }
+        guard let session = request.signedIn?.session else { throw .notSignedIn }
         let document = try await request.document()
         let (key, id) = (try self.key(document), try self.id(document))
         guard let number = try document.number("partNumber"),
@@ -47,8 +47,7 @@ enum PartOperations {
         let target = try await solving { () throws(DriveFault) in
             try await SignedRequests(request.drives).sign(
                 "PUT", "/api/parts/\(id)/\(part)", query: "fileName=\(name)",
-                in: person.name.drive, by: person, within: nil,
-                for: SignedRequests.uploadLifetime,
+                in: session.person.drive, for: session, lifetime: SignedRequests.uploadLifetime,
                 deadline: request.exchange.deadline)
         }
         await request.respond(

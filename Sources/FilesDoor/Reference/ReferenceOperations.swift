@@ -269,14 +269,13 @@ enum ReferenceOperations {
     /// A signed URL that returns the bytes for five minutes.
     static func download(_ request: FilesRequest) async throws(Problem) {
         let (file, place) = try await self.find(request)
-        guard let person = request.signedIn?.person else { throw .notSignedIn }
+        guard let session = request.signedIn?.session else { throw .notSignedIn }
         guard !place.item.isFolder else { throw Problem(DriveFault.refused(.wrongKind)) }
         let id = FileDocument.id(place.item.number, in: file.drive)
         let target = try await solving { () throws(DriveFault) in
             try await SignedRequests(request.drives).sign(
-                "GET", "/v1/content/\(id)", in: file.drive, by: person,
-                within: request.signedIn?.session.scope, for: SignedRequests.readLifetime,
-                deadline: request.exchange.deadline)
+                "GET", "/v1/content/\(id)", in: file.drive, for: session,
+                lifetime: SignedRequests.readLifetime, deadline: request.exchange.deadline)
         }
         await request.respond(
             .ok,

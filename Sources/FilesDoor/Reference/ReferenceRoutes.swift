@@ -17,7 +17,7 @@ extension FilesRoute {
         // An upload by S3 can write to the person's whole drive, so a session with a scope must not have one.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
         .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
-        .init(.put, "api/parts/{}/{}", for: .allFiles, PartOperations.put),
+        .init(.put, "api/parts/{}/{}", for: .allFiles, signedBy: .ownDrive, PartOperations.put),
         .init(.post, "api/complete-upload", for: .allFiles, PartOperations.complete),
     ]
 

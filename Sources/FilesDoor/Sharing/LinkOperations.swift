@@ -86,6 +86,7 @@ enum LinkOperations {
         case .usedUp: ("used-up", "it has reached its download limit")
         case .itemDeleted: ("deleted", "what it opens is in the trash")
         case .makerRemoved: ("maker-removed", "the account of \(link.maker) was removed")
+        case .makerDisabled: ("maker-disabled", "the account of \(link.maker) is disabled")
         case .makerLostRole: ("maker-lost-role", "\(link.maker) is no manager here any more")
         }
     }

@@ -1,5 +1,6 @@
 import Catalog
 import Cryptography
+import DriveAccess
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -23,6 +24,8 @@ final class PasswordSessions: Sendable {
     private static let lifetime: Duration = .seconds(3_600)
     /// Longer than a session is remembered, so that no request meets its end.
     static let sessionSeconds: UInt32 = 2 * 3_600
+    /// More than the clocks of an edge and of a group differ.
+    static let expiryMargin: Duration = .seconds(300)
     private static let most = 10_000
 
     /// Keys are hashes with a salt of this process. Values are tokens.
@@ -75,20 +78,42 @@ extension PersonAuthenticator {
         }
         return try await self.person(
             named: credentials.name, password: credentials.password, label: label,
-            address: exchange.request.remoteAddress.host, deadline: exchange.deadline)
+            for: exchange, deadline: exchange.deadline)
     }
 
     /// The same for a name and password that came in another way.
     ///
-    /// - Parameters:
-    ///   - password: or the token of a session.
-    ///   - address: the client's.
+    /// - Parameter password: or the token of a session.
     package func person(
-        named name: String, password: String, label: String, address: String, deadline: Instant
+        named name: String, password: String, label: String, for exchange: DoorExchange,
+        deadline: Instant
     ) async throws(Refusal) -> SignedInPerson? {
         guard PersonalSecret(password) == nil else {
-            return try await self.person(withToken: password, deadline: deadline)
+            return try await self.person(withToken: password, for: exchange, deadline: deadline)
         }
+        let address = exchange.request.remoteAddress.host
+        let found = try await self.person(
+            named: name, password: password, label: label, address: address,
+            isFreshOnly: exchange.hasWaited, deadline: deadline)
+        guard let session = found?.session else { return nil }
+        exchange.requireCredential { deadline in
+            // A transfer may take longer than the session that its password has opened.
+            guard session.ends - self.environment.wallClock > PasswordSessions.expiryMargin else {
+                return try await self.person(
+                    named: name, password: password, label: label, address: address,
+                    isFreshOnly: false, deadline: deadline) != nil
+            }
+            return try await self.session(
+                session.token, in: session.person.slot, deadline: deadline)?
+                .hasTwoFactor == false
+        }
+        return found
+    }
+
+    private func person(
+        named name: String, password: String, label: String, address: String, isFreshOnly: Bool,
+        deadline: Instant
+    ) async throws(Refusal) -> SignedInPerson? {
         let source = PasswordSessions.Source(
             user: PersonName(name), network: ClientNetwork(address))
         let key = self.byPassword.key(of: password, from: source)
@@ -105,10 +130,11 @@ extension PersonAuthenticator {
                 self.byPassword.verified(key, from: source)
                 return session.token
             }
-            guard let token else { return nil }
-            if let person = try await self.person(withToken: token, deadline: deadline) {
-                return person
-            }
+            guard let token, let slot = PersonalSecret(token)?.slot else { return nil }
+            let found = try await self.session(
+                SessionToken(of: token), in: slot, isFreshOnly: isFreshOnly, deadline: deadline)
+            // Once two-factor authentication is on, the password alone opens nothing.
+            if found?.hasTwoFactor == false { return found }
             self.byPassword.known.forget(key)
         }
         return nil

@@ -47,21 +47,43 @@ package final class PersonAuthenticator: Sendable {
         asking exchange: DoorExchange, deadline: Instant
     ) async throws(Refusal) -> SignedInPerson? {
         guard let text = Self.token(of: exchange) else { return nil }
-        return try await self.person(withToken: text, deadline: deadline)
+        return try await self.person(withToken: text, for: exchange, deadline: deadline)
     }
 
     /// Nil if it is no token of a session, or the session has ended.
-    func person(
-        withToken text: String, deadline: Instant
+    package func person(
+        withToken text: String, for exchange: DoorExchange, deadline: Instant
     ) async throws(Refusal) -> SignedInPerson? {
         guard let secret = PersonalSecret(text), secret.kind == .session else { return nil }
-        let token = SessionToken(of: text)
+        return try await self.person(
+            withSession: SessionToken(of: text), in: secret.slot, for: exchange, deadline: deadline)
+    }
+
+    /// Authenticates a request as one of a session. The request stops if that is revoked later.
+    ///
+    /// - Returns: `nil` if the session is revoked, expired or suspended.
+    package func person(
+        withSession token: SessionToken, in slot: Slot, for exchange: DoorExchange,
+        deadline: Instant
+    ) async throws(Refusal) -> SignedInPerson? {
+        // A revocation may be what has woken the request, and the cache wouldn't show it yet.
+        let found = try await self.session(
+            token, in: slot, isFreshOnly: exchange.hasWaited, deadline: deadline)
+        guard let found else { return nil }
+        exchange.requireCredential { try await self.session(token, in: slot, deadline: $0) != nil }
+        return found
+    }
+
+    func session(
+        _ token: SessionToken, in slot: Slot, isFreshOnly: Bool = false, deadline: Instant
+    ) async throws(Refusal) -> SignedInPerson? {
         do throws(ClusterFault) {
-            return try await self.known.fact(token.sha256, in: self.environment, deadline: deadline)
-            {
+            return try await self.known.fact(
+                token.sha256, in: self.environment, deadline: deadline, isFreshOnly: isFreshOnly
+            ) {
                 () async throws(ClusterFault) -> SignedInPerson? in
                 let found = try await self.cluster.query(
-                    PersonSessionQuery(token, in: secret.slot), deadline: deadline
+                    PersonSessionQuery(token, in: slot), deadline: deadline
                 ).found
                 if let found { self.noteUse(of: found.session) }
                 return found

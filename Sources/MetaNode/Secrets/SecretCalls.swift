@@ -77,7 +77,7 @@ struct SecretCalls: Sendable {
                     return SigningKeyAnswer.absent
                 }
                 return SigningKeyAnswer.found(
-                    owner: key.owner,
+                    key.withoutSecret,
                     try self.secrets.signingKey(of: key, scope: request.scope))
             case .refused(let refusal): return SigningKeyAnswer.refused(refusal)
             }
@@ -96,7 +96,7 @@ struct SecretCalls: Sendable {
                     return SigV2ProofAnswer.absent
                 }
                 return try self.secrets.holds(request.signature, over: request.text, by: key)
-                    ? SigV2ProofAnswer.holds(owner: key.owner) : SigV2ProofAnswer.differs
+                    ? SigV2ProofAnswer.holds(key.withoutSecret) : SigV2ProofAnswer.differs
             case .refused(let refusal): return SigV2ProofAnswer.refused(refusal)
             }
         }

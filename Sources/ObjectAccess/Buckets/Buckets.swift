@@ -88,6 +88,13 @@ package final class Buckets: Sendable {
         return .unavailable("the bucket was deleted and made again meanwhile")
     }
 
+    /// The user who is this owner, or `nil` if the owner is no user. The answer is not cached.
+    package func user(_ owner: OwnerID, deadline: Instant) async throws(AccessFault) -> Person? {
+        try await self.metadata.asking { () throws(ClusterFault) in
+            try await self.metadata.cluster.person(owner, deadline: deadline)
+        }
+    }
+
     /// The bucket's owner, as known at most `bucketLifetime` ago. Doors authorise requests by it.
     package func owner(
         of name: BucketName, deadline: Instant

@@ -15,32 +15,22 @@ package final class LiveSubject: Sendable {
 
     private let environment: any Environment
     private let metadata: Metadata
-    private let link: DriveLink?
     private let state: Mutex<State>
 
-    /// - Parameter link: by which they ask.
-    package init(_ subject: Subject, _ objects: ObjectAccess, by link: DriveLink? = nil) {
-        self.link = link
+    package init(_ subject: Subject, _ objects: ObjectAccess) {
         self.environment = objects.environment
         self.metadata = objects.metadata
         self.state = Mutex(State(subject: subject, read: objects.environment.now))
     }
 
-    /// Throws `.forbidden` if the person has been disabled, or the link has ended.
+    /// Throws `.forbidden` if the person has been disabled.
     package func latest(deadline: Instant) async throws(AccessFault) -> Subject {
         let now = self.environment.now
         var (subject, read) = self.state.withLock { ($0.subject, $0.read) }
         guard now - read >= Self.lifetime else { return subject }
-        if let link {
-            let query = DriveLinkQuery(link.token, in: link.item.drive.slot)
-            guard try await self.metadata.query(query, deadline: deadline).found != nil else {
-                throw .forbidden
-            }
-        }
         let found = try await self.metadata.query(PersonQuery(subject.person), deadline: deadline)
         if let person = found.found {
-            // What a person has shared by links stays when they are disabled.
-            guard !person.isDisabled || subject.scope != nil else { throw .forbidden }
+            guard !person.isDisabled else { throw .forbidden }
             subject.teams = person.teams
         } else if !subject.teams.isEmpty {
             // Owners of access keys need not be people. Members of teams are.

@@ -62,7 +62,7 @@ package final class BodyWriter: Sendable {
     /// - Parameters:
     ///   - loop: the caller's.
     ///   - deadline: until when to wait for memory to begin with.
-    package func write(
+    func write(
         _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
         on loop: any EventLoop, deadline: Instant
     ) async throws(AccessFault) -> WrittenBody {

@@ -27,6 +27,17 @@ package struct StoredObject: Equatable, Sendable {
 }
 
 extension ObjectAccess {
+    /// Stores a body like `BodyWriter.write`, then checks that the request may still commit it.
+    package func write(
+        _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
+        on loop: any EventLoop, deadline: Instant
+    ) async throws(AccessFault) -> WrittenBody {
+        let body = try await self.bodies.write(
+            source, stated, for: purpose, on: loop, deadline: deadline)
+        try await self.metadata.lease?.validate()
+        return body
+    }
+
     /// Stores a body as the current version of an object. Returns when enough stores hold every
     /// chunk durably and the metadata that names them is committed; before that nothing is visible.
     ///
@@ -49,7 +60,7 @@ extension ObjectAccess {
         _ = try paths?.place(for: key)
         let purpose = BodyPurpose(
             key: key, bucket: open, attributes: options.attributes, chunks: options.statedChunks)
-        let body = try await self.bodies.write(
+        let body = try await self.write(
             source, options.stated, for: purpose, on: loop, deadline: deadline)
         let stored = try await self.commit(body, options, to: key, in: open, on: loop)
         self.counters.writes.objectsPut.add()

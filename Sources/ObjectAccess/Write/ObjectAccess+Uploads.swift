@@ -108,7 +108,7 @@ extension ObjectAccess {
         }
         let open = try await self.buckets.open(bucket, deadline: deadline)
         let purpose = BodyPurpose(key: key, bucket: open, allowsInline: false, chunks: chunks)
-        let body = try await self.bodies.write(
+        let body = try await self.write(
             source, stated, for: purpose, on: loop, deadline: deadline)
         func part(_ source: PartSource) -> PutPart {
             PutPart(

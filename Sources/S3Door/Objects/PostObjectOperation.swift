@@ -41,7 +41,7 @@ package enum PostObjectOperation {
         let signer: Principal
         do throws(Refusal) {
             signer = try await authenticator.signer(
-                ofPolicy: policyText, { form[$0] }, deadline: exchange.deadline)
+                ofPolicy: policyText, { form[$0] }, for: exchange)
         } catch { throw S3Refusal(error) }
         let key = try form.key()
         let policy = try PostPolicy(policyText)
@@ -51,7 +51,7 @@ package enum PostObjectOperation {
         let object = ObjectName(bucket: bucket, key: key)
         do throws(Refusal) {
             try await authority.authorise(
-                signer, to: call.route.name, .object(object), deadline: exchange.deadline)
+                signer, to: call.route.name, .object(object), for: exchange)
         } catch { throw S3Refusal(error) }
 
         if let expected = form["x-amz-expected-bucket-owner"], !expected.isEmpty,

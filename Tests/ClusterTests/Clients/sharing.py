@@ -310,10 +310,10 @@ wait("bob gets the drive", lambda: "manager" in {
     drive["role"] for drive in bob.send("GET", "drives")["drives"] if drive["name"] == "ada"})
 assert bob.send("GET", "content/ada/secret/other.txt") == b"hidden"
 assert bob.send("GET", f"files/{plans}")["owner"] == "bob"
-# What ada has shared by links stays shared. Bob may end it.
+# The links that ada created end with her account. Bob may delete them.
 for edge in range(len(edges)):
-    assert opens(of_ada["url"], edge) == 200, edge
-assert state_of(of_ada, bob) == "works"
+    assert opens(of_ada["url"], edge) == 404, edge
+assert state_of(of_ada, bob) == "maker-removed"
 assert of_ada["id"] in {link["id"] for link in bob.send("GET", "shares/by-me")["links"]}
 bob.send("DELETE", f"files/{plans}/links/{of_ada['id']}", status=204)
 assert opens(of_ada["url"]) == 404

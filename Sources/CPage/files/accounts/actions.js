@@ -48,7 +48,7 @@ export async function add() {
 
 export async function resetPassword(person) {
     const answer = await ask(`Reset the password of ${person.username}?`,
-        element("p", {}, "Their password ends now, and their devices are signed out. "
+        element("p", {}, "Their password and access keys stop working, and their devices are signed out. "
             + "They choose a new password with an invitation that you send them. "
             + "The reset appears in their activity log."), [
             {text: "Cancel", outcome: null},

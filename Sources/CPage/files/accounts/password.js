@@ -20,7 +20,7 @@ export async function askForPassword({username}, {needsCode}) {
             // Browsers keep the password under this name.
             element("input", {type: "text", autocomplete: "username", value: username, hidden: true}),
             element("p", {class: "hint"},
-                needsCode ? "This signs out all your devices." : "This signs out your other devices."),
+                `This signs out ${needsCode ? "all your" : "your other"} devices and revokes your access keys.`),
         ],
         save: async values => {
             const password = newPassword(values);

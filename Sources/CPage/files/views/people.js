@@ -102,9 +102,9 @@ export class PeopleView {
             isOther && (disabled
                 ? change("Enable", "check", {disabled: false}, "can sign in again",
                     `holdfast person enable ${username}`)
-                : change("Disable", "block", {disabled: true}, "is signed out, and can’t sign in",
+                : change("Disable", "block", {disabled: true}, "is disabled",
                     `holdfast person disable ${username}`, {title: `Disable ${username}?`, answer: "Disable",
-                        text: "All their devices are signed out, and they can’t sign in until you enable the account. "
+                        text: "Their devices, access keys and links stop working until you enable the account. "
                             + "Their files stay."})),
             isOther && null,
             isOther && {text: "Remove", icon: "trash", kind: "danger",

@@ -1,0 +1,70 @@
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+import Synchronization
+import Testing
+
+@Suite struct AccessLeaseTests {
+    /// A credential whose check counts its calls. `isValid == nil`: metadata doesn't answer.
+    private final class Credential: Sendable {
+        let state = Mutex<(isValid: Bool?, checks: Int)>((true, 0))
+    }
+
+    private func run(
+        _ test: @escaping @Sendable (AccessLease, Credential, any EventLoop) async throws -> Void
+    ) {
+        let simulator = Simulator(seed: 1)
+        let loop = simulator.makeNode("edge", host: "10.0.0.1").environment.simulatedLoops[0]
+        simulator.spawn("request", on: loop) {
+            let (lease, credential) = (AccessLease(on: loop), Credential())
+            lease.require(.credential) { deadline in
+                let isValid = credential.state.withLock { state in
+                    state.checks += 1
+                    return state.isValid
+                }
+                if let isValid { return isValid }
+                try await loop.sleep(for: deadline - loop.now)
+                throw AccessFault.unavailable("no leader")
+            }
+            do { try await test(lease, credential, loop) } catch { Issue.record(error) }
+        }
+        #expect(simulator.run(for: .seconds(600)).ending == .finished)
+        simulator.discard()
+    }
+
+    @Test func `a short request is not checked again, and a long one twice a second`() {
+        self.run { lease, credential, loop in
+            var checks: [Int] = []
+            for _ in 1...6 {
+                try await loop.sleep(for: .milliseconds(260))
+                try await lease.validate()
+                checks.append(credential.state.withLock { $0.checks })
+            }
+            #expect(checks == [0, 1, 1, 2, 2, 3])
+        }
+    }
+
+    @Test func `a revoked request stays revoked when access is granted again`() {
+        self.run { lease, credential, loop in
+            for isValid in [false, true] {
+                credential.state.withLock { $0.isValid = isValid }
+                try await loop.sleep(for: AccessLease.period)
+                await #expect(throws: AccessFault.forbidden) { try await lease.validate() }
+            }
+        }
+    }
+
+    @Test func `on an edge that is cut off a transfer moves bytes for five seconds at most`() {
+        self.run { lease, credential, loop in
+            credential.state.withLock { $0.isValid = nil }
+            let began = loop.now
+            var lastMoved = began
+            while (try? await lease.validate()) != nil {
+                lastMoved = loop.now
+                try await loop.sleep(for: .milliseconds(50))
+            }
+            #expect((Duration.seconds(4)...Duration.seconds(5.5)).contains(lastMoved - began))
+        }
+    }
+}
