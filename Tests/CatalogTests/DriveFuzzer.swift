@@ -136,7 +136,10 @@ struct DriveFuzzer {
     private mutating func itemName() -> ItemName {
         let next = ItemNumber(rawValue: self.item().rawValue + UInt64(self.number(0..<3)))
         return name(
-            self.pick(["a", "a", "A", "b", ".a", "a (\(next))", String(repeating: "x", count: 255)])
+            self.pick([
+                "a", "a", "A", "b", "a~", "a.tmp", ".a", "a (\(next))",
+                String(repeating: "x", count: 255),
+            ])
         )
     }
 
@@ -180,7 +183,12 @@ struct DriveFuzzer {
         case 10, 11:
             return DeleteItem(
                 ItemPath(from: self.item()), in: drive, by: subject, takesFolders: self.flag())
-        case 12: return PurgeItem(self.item(), in: drive, by: subject)
+        case 12:
+            let versions = VersionID(rawValue: 0)...VersionID(rawValue: .max)
+            return self.flag()
+                ? PurgeItem(self.item(), in: drive, by: subject)
+                : DeleteFileVersions(
+                    versions, of: ItemPath(from: self.item()), in: drive, by: subject)
         case 13:
             return self.flag()
                 ? EmptyTrash(of: drive, by: subject)
