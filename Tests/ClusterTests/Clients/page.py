@@ -320,6 +320,14 @@ def make_team(boss, ada, bob):
     ada.link("trip").click()
     expect(ada.link("from bob.txt")).to_be_visible()
 
+    bob.link("Files").click()
+    bob.upload(text_file("plan.txt"))
+    bob.press("Actions for plan.txt")
+    bob.page.get_by_role("menuitem", name="Move").click()
+    bob.page.get_by_role("treeitem", name=team).click()
+    bob.press("Move here")
+    expect(bob.page.get_by_text(f"moved to “{team}”")).to_be_visible()
+
     boss.press(f"Actions for {team}")
     boss.page.get_by_role("menuitem", name="Remove").click()
     boss.page.get_by_label("Who gets the team’s files?").select_option("nobody")

@@ -1,8 +1,8 @@
-// A dialog with the tree of folders, to choose where files go: the person's own, and shared ones.
+// A dialog with the tree of folders, to choose where files go: the user's own, their teams', and shared ones.
 
 import * as drive from "../core/drive.js";
 import {button, element, icon} from "../core/dom.js";
-import {folderName, ownDrivePath, rememberShared} from "../core/places.js";
+import {folderName, isOwn, ownDrivePath, rememberShared} from "../core/places.js";
 import {mayChange} from "../core/roles.js";
 import {sharedWithMe} from "../core/sharing.js";
 import {openDialog} from "../parts/dialog.js";
@@ -34,13 +34,17 @@ export async function chooseFolder({title, action, start, without}) {
     return opened.finished;
 }
 
-/** The person's drive, and the shared folders that they may change. */
+/** The user's drive, and the team drives and shared folders that they may change. */
 async function findRoots() {
-    const [own, shares] = await Promise.all([drive.find(ownDrivePath()), sharedWithMe()]);
+    const [own, drives, shares] = await Promise.all([drive.find(ownDrivePath()), drive.drives(), sharedWithMe()]);
+    // A drive that is shared as a whole is in both lists.
+    const sharedIDs = new Set(shares.map(({file}) => file.id));
+    const teams = drives.filter(other => mayChange(other) && !isOwn(other.name) && !sharedIDs.has(other.id))
+        .map(({id, name, role}) => ({id, name, role, kind: "folder", path: name, parent_id: null}));
     const shared = shares.filter(({file, hidden}) => file.kind === "folder" && mayChange(file) && !hidden)
         .map(({file}) => file);
     shared.forEach(rememberShared);
-    return [own, ...shared];
+    return [own, ...teams, ...shared];
 }
 
 class FolderTree {
