@@ -54,6 +54,27 @@ import Testing
         #expect(try changes("open", as: self.bob, from: next, limit: 9).entries == [])
     }
 
+    @Test func `a page from before a share shows no deletion from before it`() throws {
+        let world = try DriveWorld()
+        func changes(
+            since: VersionID, as person: PersonName, from start: [ChangePlace], limit: Int
+        ) throws -> ItemChanges {
+            let query = ItemChangesQuery(
+                below: path("open"), since: since, in: world.drive, for: person, start: start,
+                limit: limit)
+            return unwrap(try world.ask(query).found)
+        }
+        let old = try world.change(world.put(path("open/old"), makesFolders: true)).item
+        for file in ["open/a", "open/b"] { try world.change(world.put(path(file))) }
+        let start = try changes(since: old.change, as: ada, from: [], limit: 1).next
+        #expect(!start.isEmpty)
+        try world.change(world.delete(path("open/old")))
+        try self.share("open", world, as: .viewer)
+        let new = try world.change(world.put(path("open/new"))).item
+        let page = try changes(since: new.change, as: self.bob, from: start, limit: 9)
+        #expect(page.isComplete && page.entries.isEmpty)
+    }
+
     @Test func `a file that is moved into a shared folder doesn't show what it was before`() throws
     {
         let world = try DriveWorld()

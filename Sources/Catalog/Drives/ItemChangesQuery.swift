@@ -164,7 +164,9 @@ private struct ChangeWalk {
             self.places.removeLast()
             if self.places.isEmpty, place.entered != self.top.change {
                 // Something changed between two pages, perhaps where the walk had already been.
-                self.places = [ChangePlace(entering: self.top, since: place.entered)]
+                // Places come from the client, and must not reach back beyond the checked `since`.
+                let since = max(place.entered, self.since)
+                self.places = [ChangePlace(entering: self.top, since: since)]
             }
             return nil
         }
