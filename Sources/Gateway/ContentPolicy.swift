@@ -7,9 +7,9 @@ import Primitives
 package enum ContentPolicy: Sendable {
     /// For a bucket's own host name, which is another origin.
     case unrestricted
-    /// For buckets, which may host web pages. Their scripts run in an opaque origin.
+    /// For S3 and bucket links, which may serve web pages. Their scripts run in an opaque origin.
     case isolatedScripts
-    /// For the files of drives.
+    /// For the files API, WebDAV and share links.
     case noScripts
 
     /// The types that browsers only display, play or save. Their PDF and media viewers don't work
