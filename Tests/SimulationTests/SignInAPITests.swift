@@ -185,6 +185,24 @@ import Testing
         }
     }
 
+    @Test func `a page of another origin gets no session cookie by signing in`() throws {
+        try Self.run { stage in
+            let eve = try await Self.user("eve", stage)
+            let document: JSONValue = ["username": "eve", "password": .text(Self.password)]
+            let cases: [(headers: APIClient.Headers, setsCookie: Bool)] = [
+                ([("Origin", "https://pages.example.com")], false), ([("Origin", "null")], false),
+                ([("Origin", "https://example.com"), ("X-Requested-With", "holdfast")], true),
+                ([], true),
+            ]
+            for (headers, setsCookie) in cases {
+                let answer = try await eve.send(
+                    "POST", "/v1/sessions", headers, body: document.bytes)
+                #expect(answer.status == .created)
+                #expect(answer.fields.contains("set-cookie") == setsCookie, "\(headers)")
+            }
+        }
+    }
+
     @Test func `each way of an administrator into a drive is in that drive's audit log`() throws {
         try Self.run { stage in
             let (ada, ben) = (try await APIClient(stage, "ada"), try await APIClient(stage, "ben"))

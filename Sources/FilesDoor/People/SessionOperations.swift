@@ -88,6 +88,12 @@ enum SessionOperations {
         ) { fields in
             // Such a session is for an app. The browser that asks for it keeps its own.
             guard signIn.scope == nil else { return }
+            // A page of another origin could sign its visitor in to the author's account. Browsers
+            // send `Origin` with its requests, and don't let it set `X-Requested-With`.
+            let headers = request.exchange.head.fields
+            guard !headers.contains("origin") || headers.contains("x-requested-with") else {
+                return
+            }
             let cookie = SessionCookie(for: request.exchange.request)
             fields.addChecked("Set-Cookie", cookie.header(token: session.token))
         }
