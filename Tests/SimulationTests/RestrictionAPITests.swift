@@ -26,6 +26,7 @@ import Testing
             let rejected = [
                 "permissions=5", "permissions=3", "permissions=9", "permissions=0",
                 "permissions=read", "hideDownload=true", noDownload, "password=100%",
+                "attributes%5B0%5D%5Bkey%5D=download&attributes%5B0%5D%5Benabled%5D=false",
             ]
             for form in rejected.flatMap({ ["\(user)&\($0)", "\(link)&\($0)"] }) + [
                 "\(user)&expireDate=2099-01-01", "\(user)&password=x", "\(link)&shareWith=ben",

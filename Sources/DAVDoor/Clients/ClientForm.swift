@@ -47,10 +47,12 @@ struct ClientForm {
         // Forms write a space as a plus.
         let plain = text.map { $0 == UInt8(ascii: "+") ? UInt8(ascii: " ") : $0 }
         for parameter in QueryParameter.split(plain[...]) {
-            guard let value = PercentCoding.decode(parameter.value ?? []) else {
+            guard let name = PercentCoding.decode(parameter.name),
+                let value = PercentCoding.decode(parameter.value ?? [])
+            else {
                 throw .malformed("A parameter isn't percent-encoded")
             }
-            self.values[String(decoding: parameter.name, as: UTF8.self)] = String(
+            self.values[String(decoding: name, as: UTF8.self)] = String(
                 decoding: value, as: UTF8.self)
         }
     }
@@ -62,4 +64,9 @@ struct ClientForm {
 
     /// Whether the client sent it, if only to take a value away.
     func has(_ name: String) -> Bool { self.values[name] != nil }
+
+    /// Whether the client sent an array the way PHP reads it: `name[0][key]=value`.
+    func hasArray(_ name: String) -> Bool {
+        self.values.keys.contains { $0.hasBytePrefix("\(name)[") }
+    }
 }

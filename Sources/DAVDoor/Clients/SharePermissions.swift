@@ -53,6 +53,7 @@ enum SharePermissions {
         if isOn("hideDownload") || !self.allowsEverything(attributes: form["attributes"]) {
             throw .malformed("A share can't prevent downloads")
         }
+        if form.hasArray("attributes") { throw .malformed("Share attributes must be sent as JSON") }
         if isOn("sendPasswordByTalk") { throw .malformed("Video verification isn't supported") }
         if isLink, form["shareWith"] != nil {
             throw .malformed("A link can't be limited to one recipient. Share with the user")
