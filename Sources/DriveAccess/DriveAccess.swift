@@ -92,10 +92,10 @@ package final class DriveAccess: Sendable {
                     results.append(result)
                 }
                 group.addTask {
-                    do throws(DriveFault) { return (index, .success(try await call(input))) } catch
-                    {
-                        return (index, .failure(error))
-                    }
+                    do throws(DriveFault) {
+                        let item = try await call(input)
+                        return (index, .success(item))
+                    } catch { return (index, .failure(error)) }
                 }
             }
             for await result in group { results.append(result) }

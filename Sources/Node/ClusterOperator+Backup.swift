@@ -8,12 +8,12 @@ import Primitives
 extension ClusterOperator {
     /// All users and teams that were not removed, with their drives, in the order of names.
     package func savedPeople() async throws(OperatorFault) -> SavedPeople {
-        let (people, teams) = try await self.withAccounts {
+        let people = try await self.withAccounts {
             (accounts, deadline) async throws(AccountFault) in
-            (
-                try await accounts.people(deadline: deadline),
-                try await accounts.teams(deadline: deadline)
-            )
+            try await accounts.people(deadline: deadline)
+        }
+        let teams = try await self.withAccounts { (accounts, deadline) async throws(AccountFault) in
+            try await accounts.teams(deadline: deadline)
         }
         var saved = SavedPeople(of: self.clusterID)
         for person in people {
@@ -109,7 +109,8 @@ extension ClusterOperator {
         for owner: PersonName
     ) async throws(OperatorFault) -> (id: AccessKeyID, secret: String) {
         let id = AccessKeyID.forBackup(random: self.environment.randomBytes(12))
-        return (id, try await self.createAccessKey(id, for: owner.owner))
+        let secret = try await self.createAccessKey(id, for: owner.owner)
+        return (id, secret)
     }
 
     package func deleteBackupKey(_ id: AccessKeyID) async throws(OperatorFault) {

@@ -35,7 +35,8 @@ extension ClusterOperator {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
         guard let id = AccessKeyID(name) else { brokenInvariant("\(name) names an access key") }
-        return (id, try await self.createAccessKey(id, for: owner))
+        let secret = try await self.createAccessKey(id, for: owner)
+        return (id, secret)
     }
 
     /// Makes an access key with this identity. Returns its secret.

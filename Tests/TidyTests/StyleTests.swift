@@ -27,6 +27,9 @@ let bans: [Ban] = [
         reason: "a slash or dot can be part of a longer Character: use String+Bytes.swift",
         // It compares Unicode scalars.
         allowedIn: ["Sources/FileClient/Transfers/PathPattern.swift"]),
+    Ban(
+        pattern: #"(^\s*|return )\([\w.]+, [^=]*\bawait "#,
+        reason: "with -O, Swift 6.3 can lose the tuple elements before an await: await first"),
     Ban(pattern: #"@testable"#, reason: "tests see what `package` shows"),
     Ban(pattern: #"\b(TODO|FIXME|XXX|HACK)\b"#, reason: "nothing is left to do in the code"),
     Ban(

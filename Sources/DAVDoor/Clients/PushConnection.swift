@@ -132,7 +132,8 @@ private final class TreeWatch {
                 of: subject, isFreshOnly: true, deadline: deadline)
             let drives = Set(list.items.map(\.item.drive)).union([subject.person.drive])
             guard drives != self.watched else { return nil }
-            return (drives, try await self.drives.watch(drives, deadline: deadline))
+            let watch = try await self.drives.watch(drives, deadline: deadline)
+            return (drives, watch)
         }
         guard let next else { return }
         self.end()

@@ -88,7 +88,8 @@ extension DriveAccess {
             func beginNext() {
                 guard fault == nil, let (place, file) = waiting.next() else { return }
                 group.addTask {
-                    (place, await self.write(file, in: bucket, on: loop, deadline: deadline))
+                    let result = await self.write(file, in: bucket, on: loop, deadline: deadline)
+                    return (place, result)
                 }
             }
             for _ in 0..<Self.bodiesAtOnce { beginNext() }

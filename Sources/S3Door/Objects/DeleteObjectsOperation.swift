@@ -33,7 +33,8 @@ enum DeleteObjectsOperation {
                     outcomes[done] = outcome
                 }
                 group.addTask {
-                    (position, await self.delete(item, in: bucket, of: access, by: deadline))
+                    let result = await self.delete(item, in: bucket, of: access, by: deadline)
+                    return (position, result)
                 }
             }
             for await (done, outcome) in group { outcomes[done] = outcome }
