@@ -72,7 +72,8 @@ extension ClusterOverview {
         await withTaskGroup(of: (NodeID, StoreStatus?).self) { group in
             for record in records where record.roles.contains(.store) {
                 group.addTask {
-                    (record.id, await cluster.storeStatus(of: record.id, by: deadline))
+                    let status = await cluster.storeStatus(of: record.id, by: deadline)
+                    return (record.id, status)
                 }
             }
             var statuses: [NodeID: StoreStatus] = [:]

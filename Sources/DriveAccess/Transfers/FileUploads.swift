@@ -114,9 +114,8 @@ package struct FileUploads: Sendable {
         let now = try await self.drives.ask(FileUploadQuery(name), deadline: deadline)
         guard now.isComplete else { return (stored.entityTag, nil) }
         let subject = try await sender.current(deadline: deadline)
-        return (
-            stored.entityTag, try await self.complete(now, name, by: subject, deadline: deadline)
-        )
+        let file = try await self.complete(now, name, by: subject, deadline: deadline)
+        return (stored.entityTag, file)
     }
 
     /// The answer for a client that has missed it: the chunk comes again after the file was complete.
