@@ -295,6 +295,7 @@ package final class Node: Sendable {
         await self.meta?.drain()
         do { try await self.environment.loops[0].sleep(for: .milliseconds(100)) } catch {}
         await self.meta?.stop()
+        await self.meta?.flushStates()
         await self.switchboard.shutDown(by: deadline)
         await self.admin.drain(by: deadline)
         await self.janitor?.stop()

@@ -58,7 +58,7 @@ extension CreateBucket: WireMessage {
         writer.write(self.name)
         writer.write(self.owner)
         writer.writeBytes(self.wrappedKey)
-        writer.writeOptional(self.limitBytes) { $0.write($1) }
+        if let limitBytes { writer.write(limitBytes) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -68,7 +68,6 @@ extension CreateBucket: WireMessage {
             field: "wrapped bucket key", limit: CatalogLimits.wrappedBytes)
         self.init(
             name: name, owner: owner, wrappedKey: Array(key),
-            limitBytes: try reader.readOptional { (reader) throws(FormatFault) in try reader.read()
-            })
+            limitBytes: reader.remaining > 0 ? try reader.read(UInt64.self) : nil)
     }
 }

@@ -246,7 +246,7 @@ extension PutFile: WireMessage {
         writer.write(self.precondition)
         writer.write(self.file)
         writer.write(self.content)
-        writer.writeOptionalMessage(self.imported)
+        if let imported { writer.write(imported) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -262,7 +262,7 @@ extension PutFile: WireMessage {
         self.init(
             file, content, to: path, in: drive, by: subject, missingFolders: missingFolders,
             precondition: precondition)
-        self.imported = try reader.readOptionalMessage()
+        if reader.remaining > 0 { self.imported = try ImportedVersion(from: &reader) }
     }
 }
 

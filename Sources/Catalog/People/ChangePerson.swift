@@ -86,9 +86,9 @@ extension PersonChanges: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.isAdministrator) { $0.write($1) }
         writer.writeOptional(self.isDisabled) { $0.write($1) }
-        writer.writeOptional(self.mayCreateBuckets) { $0.write($1) }
         writer.writeOptional(self.displayName) { $0.writeString($1) }
         writer.writeOptional(self.email) { $0.writeString($1) }
+        if let mayCreateBuckets { writer.write(mayCreateBuckets) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
@@ -98,8 +98,8 @@ extension PersonChanges: WireMessage {
         }
         self.isAdministrator = try reader.readOptional(flag)
         self.isDisabled = try reader.readOptional(flag)
-        self.mayCreateBuckets = try reader.readOptional(flag)
         self.displayName = try reader.readOptional(label)
         self.email = try reader.readOptional(label)
+        if reader.remaining > 0 { self.mayCreateBuckets = try reader.readBool() }
     }
 }

@@ -90,14 +90,16 @@ extension SessionTerms: WireMessage {
         writer.writeOptionalMessage(self.scope)
         writer.writeOptionalMessage(self.proof)
         writer.writeOptionalMessage(self.origin)
-        writer.write(self.isReauthentication)
+        if self.isReauthentication { writer.write(true) }
     }
 
     package init(from reader: inout ByteReader) throws(FormatFault) {
         self.scope = try reader.readOptionalMessage()
         self.proof = try reader.readOptionalMessage()
         self.origin = try reader.readOptionalMessage()
+        guard reader.remaining > 0 else { return }
         self.isReauthentication = try reader.readBool()
+        guard self.isReauthentication else { throw .invalid(field: "terms", offset: reader.offset) }
     }
 }
 

@@ -47,6 +47,23 @@ extension MetaNode {
         self.step(group, .applied(through: run.through))
     }
 
+    /// Makes every group's state durable after `stop`, so that the next start, perhaps of another
+    /// release, has no commands to replay. If that fails, they are still in the log.
+    package func flushStates() async {
+        for group in self.groupOrder {
+            guard let driver = self.groups[group], !driver.isHalted, !driver.standing.isStateRefused
+            else { continue }
+            let state = driver.state
+            do throws(StoreFault) {
+                try await self.environment.blocking(
+                    .metadata, throwing: { () throws(StoreFault) in try state.store.flush() })
+            } catch {
+                self.logger.warning(
+                    "state not flushed", ["group": "\(group)", "reason": "\(error)"])
+            }
+        }
+    }
+
     // MARK: Keeping the log short
 
     func flushIfDue(_ group: GroupID, at now: Instant) {

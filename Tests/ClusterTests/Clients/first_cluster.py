@@ -1,7 +1,7 @@
 """A one-node cluster that commit a15d3cc wrote, and stopped cleanly, opens with its users, files and shares.
 
 first-cluster.tar.xz is never recorded again. It also holds a version, a deleted file and an unfinished upload, which
-expire by themselves. Its keys and passwords open nothing else.
+expire by themselves. That build left its last commands only in the Raft log, so they are replayed. Its keys and passwords open nothing else.
 
 usage: first_cluster.py HOLDFAST DIRECTORY     the directory is empty
 """
@@ -9,6 +9,7 @@ usage: first_cluster.py HOLDFAST DIRECTORY     the directory is empty
 import json
 import os
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -72,13 +73,15 @@ def check():
     assert cat.stdout == b"meow" * 5000, cat
 
 
+# The thread that started this script may block signals, and the node would inherit that.
+signal.pthread_sigmask(signal.SIG_SETMASK, [])
 node = subprocess.Popen(
     [program, "node", "--identity", f"{cluster}/node-1/identity", "--data", f"{cluster}/node-1/data"])
 try:
     wait("the node is ready", is_ready, seconds=60)
     check()
-finally:
     node.terminate()
-    node.wait(timeout=30)
-assert node.returncode == 0
+    assert node.wait(timeout=30) == 0
+finally:
+    node.kill()
 print("the first cluster still opens")
