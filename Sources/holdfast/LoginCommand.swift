@@ -19,8 +19,8 @@ enum LoginCommand {
             If you name several edges, all commands use the next one when one fails. Without
             URL, the command takes those in HOLDFAST_EDGES.
 
-            Ten minutes after you sign in, sensitive commands such as team delete ask for the
-            password again. Scripts can pass it on standard input.
+            Ten minutes after you sign in, sensitive commands such as team delete ask for
+            the password again. Scripts can pass it on standard input.
 
               --username NAME       who signs in
               --password-file FILE  the first line of FILE is the password. Without it the

@@ -30,7 +30,7 @@ struct MembershipCommand {
           --base-port P    ports P+ID, P+400+ID, P+100+ID and P+200+ID, as with init
                            (the base of the others)
           --below-three    drain though fewer than three nodes remain: no more may fail
-          --lost           remove a node without a drain, because it will never start again
+          --lost           remove a node without a drain: it will never start again
           --accept-loss N  remove it though it holds the last copy of exactly N chunks
 
         """

@@ -14,12 +14,11 @@ struct PersonCommand {
             holdfast person add NAME [--administrator] [--quota BYTES] [--adopt]
             holdfast person list [--json]
             holdfast person promote|demote|disable|enable|invite|reset NAME
-            holdfast person allow-buckets|deny-buckets NAME
+            holdfast person allow-buckets|deny-buckets NAME    (may create S3 buckets)
             holdfast person quota NAME --quota BYTES|none
             holdfast person remove NAME --heir OTHER | --heir nobody --yes
 
-            Manages the people of a running cluster. Each needs --dir DIR, or HOLDFAST_DIR:
-            the directory that holdfast init made.
+            Manages the users of a running cluster. Each needs --dir DIR, or HOLDFAST_DIR.
 
             add      creates a person and a drive of the same name: 3 to 40 of a-z, 0-9, -
             promote  makes a person an administrator, who may manage other people
@@ -28,9 +27,6 @@ struct PersonCommand {
             invite   is like reset, but prints a link at which the user chooses the password
             reset    sets a new password, and revokes all sessions and access keys
             remove   removes a person for good. The drive goes to OTHER, or is deleted
-
-            allow-buckets lets a user create S3 buckets, and deny-buckets takes that away.
-            Administrators and keys from holdfast key always may.
 
               --password-file FILE  the first line of FILE is the password. Without it the
                                     command makes a password and prints it

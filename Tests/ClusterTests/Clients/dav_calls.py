@@ -253,6 +253,7 @@ def kinds_of_shares():
     # Neither a password nor an end is needed.
     public = stated["public"]
     assert public["enabled"] and not public["password"]["enforced"] and not public["expire_date"]["enabled"]
+    assert not stated["user"]["expire_date"]["enabled"]
     assert public["upload"] and public["multiple_links"]
     links = [call("POST", f"{SHARES}/shares", link | {"path": "/handed", "permissions": permissions})
              for permissions in ("1", "15")]
@@ -467,7 +468,7 @@ FEATURES = {
     "files_sharing public expire_date enabled": kinds_of_shares,
     "files_sharing public multiple_links": kinds_of_shares,
     "files_sharing public password enforced": kinds_of_shares, "files_sharing public upload": kinds_of_shares,
-    "files_sharing resharing": kinds_of_shares,
+    "files_sharing resharing": kinds_of_shares, "files_sharing user expire_date enabled": kinds_of_shares,
     "notify_push endpoints websocket": push, "notify_push type": push,
     "uploadConflictFiles": conflict_copies,
 }

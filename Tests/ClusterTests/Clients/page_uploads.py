@@ -201,7 +201,8 @@ def outlive_session(browser, url, name, password, directory):
     uploading = ada.page.get_by_role("heading", name=re.compile("^Uploading"))
     expect(uploading).to_have_text("Uploading 40 files")
     ada.page.evaluate("""fetch("/v1/sessions/current", {method: "DELETE", headers: {"X-Requested-With": "test"}})""")
-    ada.link("Recent").click()
+    # Not a click: the web app may have noticed already.
+    ada.page.evaluate("location.hash = '#/recent'")
     expect(ada.page.get_by_label("Username")).to_be_visible()
     ada.page.evaluate("location.hash = '#/files'")
     allowed.extend(range(5))
