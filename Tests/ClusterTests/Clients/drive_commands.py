@@ -14,7 +14,7 @@ import time
 import urllib.error
 import urllib.request
 
-from files_client import Client, cluster, edges, operate, program, wait
+from files_client import Client, cluster, edges, operate, program
 
 
 class Person:
@@ -91,8 +91,9 @@ assert "always keep" in ada.run("versions", "keep", "ada", status=2)
 
 # Buckets of the same user need a permission, which edges learn within a second.
 assert "administrator" in ada.run("put", ada.file("source", "first"), "adas-bucket/a", status=5)
-operate("allow-buckets", "ada")
-wait("ada may create buckets", lambda: ada.client.send("GET", "me")["may_create_buckets"])
+for name in ("ada", "bob"):
+    operate("allow-buckets", name)
+wait(lambda: ada.client.send("GET", "me")["may_create_buckets"])
 ada.put("adas-bucket/a", "first")
 ada.run("versions", "keep", "adas-bucket")
 ada.put("adas-bucket/a", "second")
