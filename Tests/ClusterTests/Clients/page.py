@@ -141,10 +141,12 @@ def play(browser, name, password, directory):
     for shown in ("This browser", "Access keys"):
         expect(other.page.get_by_text(shown, exact=True)).to_be_visible()
     other.page.evaluate("""localStorage.setItem("holdfast.uploads", '{"7": "secret.txt"}')""")
+    assert not other.errors, other.errors
     other.press("Sign out")
     expect(other.page.get_by_label("Username")).to_be_visible()
     assert "secret.txt" not in other.page.evaluate("JSON.stringify(localStorage)")
-    assert not ada.errors and not other.errors, (ada.errors, other.errors)
+    # Three seconds after a change, the app refreshes the quota. If that overlaps the sign-out, Chromium logs its 401.
+    assert not ada.errors and all("status of 401" in error for error in other.errors), (ada.errors, other.errors)
     return ada
 
 
