@@ -55,6 +55,13 @@ import Wire
         #expect(tooLarge.rows == nothing.rows)
     }
 
+    @Test func `the greatest epoch overflows nothing`() throws {
+        let group = try CatalogGroup.withBucket()
+        try group.apply(operation: AnyCommand(RetainSlots(slots: photosSlots, epoch: Epoch(.max))))
+        let release = AnyCommand(ReleaseSlots(slots: photosSlots, epoch: Epoch(2)))
+        #expect(try group.apply(operation: release) == .staleEpoch(Epoch(.max)))
+    }
+
     @Test func `a file with many large versions is purged in pieces`() throws {
         let world = try DriveWorld()
         for version in 0..<100 as Range<UInt64> {

@@ -259,7 +259,7 @@ struct DriveFuzzer {
         let top = folder.item.number
         let uploader = self.uploader(into: top)
         let spares = (0..<64).map { path("\($0)", from: top) }
-        try self.send(spares.map { self.world.put($0) })
+        try self.send(spares.map { self.world.put($0, size: 0) })
         // The drive's next number goes into the name, and a long name leaves no space for it.
         let next = ItemNumber(rawValue: top.rawValue + UInt64(spares.count) + 1)
         let wanted = self.pick(["(\(next))", String(repeating: "x", count: 240)])

@@ -52,7 +52,7 @@ package struct MasterKeys: Equatable, Sendable {
     package func choosing(_ key: MasterKeyID) -> SetWrappingKey {
         let former = self.retired + self.former + (self.wrapping.map { [$0] } ?? [])
         return SetWrappingKey(
-            generation: self.generation + 1, key: key,
+            generation: self.generation &+ 1, key: key,
             former: former.suffix(CatalogLimits.masterKeys))
     }
 

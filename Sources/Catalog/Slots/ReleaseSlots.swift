@@ -33,7 +33,7 @@ package struct ReleaseSlots: Command {
             switch ownership {
             case .owned(let epoch, let base):
                 // Any other epoch means that the release belongs to an earlier attempt.
-                guard epoch.rawValue + 1 == self.epoch.rawValue else { return .staleEpoch(epoch) }
+                guard epoch.rawValue &+ 1 == self.epoch.rawValue else { return .staleEpoch(epoch) }
                 floor = max(floor, entry.position.index.rawValue + base)
             case .released(let epoch, let versionFloor):
                 if epoch != self.epoch { return .staleEpoch(epoch) }

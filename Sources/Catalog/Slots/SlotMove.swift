@@ -65,7 +65,7 @@ package struct SlotMove: Equatable, Sendable {
     }
 
     /// The epoch in which the new group adopts the slots if this attempt succeeds.
-    package var adoption: Epoch { Epoch(self.attempt.rawValue + 1) }
+    package var adoption: Epoch { Epoch(self.attempt.rawValue &+ 1) }
 }
 
 extension SlotMove: WireMessage {

@@ -44,7 +44,7 @@ package struct AdvanceSlotMove: Command {
             guard move.stage == .moving, move.attempt == last else {
                 return .slotsInMotion(move.attempt)
             }
-            move.attempt = Epoch(table.epoch.rawValue + 1)
+            move.attempt = Epoch(table.epoch.rawValue &+ 1)
             table.epoch = move.adoption
             table.moves[place] = move
         case .assign:

@@ -43,7 +43,7 @@ package struct MoveSlots: Command {
                 asked.append(present)
                 continue
             }
-            let id = Epoch(table.epoch.rawValue + UInt64(begun.count) + 1)
+            let id = Epoch(table.epoch.rawValue &+ UInt64(begun.count + 1))
             begun.append(SlotMove(id: id, slots: slots, from: run.group, to: self.to, attempt: id))
         }
         // Slots that are leaving the group can't come to it at the same time.

@@ -20,7 +20,7 @@ struct SystemRows {
     /// Writes a group table whose moves have changed, under the next version.
     func setMoves(in table: GroupTable) {
         var next = table
-        next.version += 1
+        next.version &+= 1
         self.entry.put(CatalogFamilies.rows, CatalogKeys.groupTable, next.row)
     }
 }
