@@ -126,6 +126,16 @@ import Wire
         #expect(try world.item(path("a"))?.bytes == 3)
     }
 
+    @Test func `an upload can't overwrite a file in the trash`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let deleted = ItemPath(from: try world.change(world.delete(path("a"))).item.number)
+        let upload = try self.open(self.plan, path("b"), world)
+        for chunk in 1...3 { try self.send(chunk, of: upload, world) }
+        #expect(try world.send(self.complete(upload, to: deleted)) == .driveRefused(.noSuchItem))
+        #expect(try world.change(self.complete(upload)).item.name == name("b"))
+    }
+
     @Test func `an upload that ends gives its room back`() throws {
         let world = try DriveWorld(quotaBytes: 9)
         let upload = try self.open(self.plan, path("a"), world)

@@ -14,6 +14,10 @@ struct WriteRules {
     /// - Parameter before: The item's previous state, or `nil` if it is new.
     func violation(writing item: Item, over before: Item?) throws(StoreFault) -> DriveRefusal? {
         guard let folders = try self.tree.view.folders(above: item) else { return .noSuchItem }
+        // Nothing in the trash changes, except by leaving it.
+        if before?.place == item.place, !item.isPresent || !folders.allSatisfy(\.isPresent) {
+            return .noSuchItem
+        }
         if item.isPresent, before?.place != item.place,
             let violation = try self.violation(placing: item, in: folders)
         {
