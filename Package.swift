@@ -1,6 +1,6 @@
 // swift-tools-version: 6.2
-// The modules and the arrows between them. `Sources/ARCHITECTURE.md` explains each row, and
-// `TidyTests` holds the imports in the code against its table.
+// The modules and their dependencies. `Sources/ARCHITECTURE.md` says what each module is for.
+// `TidyTests` checks that each list matches the module's imports, and that imports point down.
 import PackageDescription
 
 let swiftSettings: [SwiftSetting] = [
@@ -10,303 +10,320 @@ let swiftSettings: [SwiftSetting] = [
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
 
-// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
+/// `ops/test` sets this variable, because SwiftPM always builds every test target of a package.
 let selected = Context.environment["HOLDFAST_TARGETS"]?.split(separator: ",").map(String.init)
 
 /// `ops/test` turns indexing off, but SwiftPM's test discovery needs an index of the test targets.
 let testSettings: [SwiftSetting] =
     selected == nil ? [] : [.unsafeFlags(["-index-store-path", ".build/debug/index/store"])]
 
-/// What every module above the base may import, and what everything from the shells up may too.
-let base = ["Primitives", "Wire", "OrderedStorage", "Telemetry"]
-let cores = [
-    "Consensus", "Placement", "Catalog", "ChunkProtocol", "CachePolicy", "Documents", "Signing",
-    "HTTPSyntax",
-]
-let shellBase = base + ["IORuntime"]
+func name(_ path: String) -> String { String(path.split(separator: "/").last ?? "") }
 
-func module(_ name: String, _ dependencies: [String] = []) -> Target {
-    .target(
-        name: name, dependencies: dependencies.map { .byName(name: $0) },
-        swiftSettings: swiftSettings)
+/// Parses a list of module names that are separated by white space.
+func targets(_ names: String) -> [Target.Dependency] {
+    names.split(whereSeparator: \.isWhitespace).map { .byName(name: String($0)) }
 }
 
-func program(_ name: String, _ dependencies: [String]) -> Target {
+func module(_ path: String, _ imports: String = "") -> Target {
+    .target(
+        name: name(path), dependencies: targets(imports), path: path, swiftSettings: swiftSettings)
+}
+
+func program(_ path: String, _ imports: String) -> Target {
     .executableTarget(
-        name: name, dependencies: (shellBase + dependencies).map { .byName(name: $0) },
-        swiftSettings: swiftSettings)
+        name: name(path), dependencies: targets(imports), path: path, swiftSettings: swiftSettings)
 }
 
-func tests(_ name: String, _ dependencies: [String] = [], resources: [Resource] = []) -> Target {
+func tests(_ path: String, _ imports: String, data: [String] = []) -> Target {
     .testTarget(
-        name: name, dependencies: (base + dependencies).map { .byName(name: $0) },
-        resources: resources, swiftSettings: swiftSettings + testSettings)
+        name: path == "Tests/Tidy" ? "TidyTests" : name(path), dependencies: targets(imports), path: path,
+        resources: data.map { .copy($0) }, swiftSettings: swiftSettings + testSettings)
 }
 
-let libraries: [Target] = [
-    .systemLibrary(name: "CRocksDB", providers: [.apt(["librocksdb-dev"])]),
-    .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
-    .systemLibrary(name: "CZstd", providers: [.apt(["libzstd-dev"])]),
-    .systemLibrary(name: "CZlib", providers: [.apt(["zlib1g-dev"])]),
-    .target(name: "CLinux"),
-    .target(name: "CChecksum"),
-    .target(name: "CSimulation"),
-    .target(name: "CPage", exclude: ["files"]),
-    .target(name: "CPicture"),
+func system(_ name: String, apt: String) -> Target {
+    .systemLibrary(name: name, path: "Sources/C/\(name)", providers: [.apt([apt])])
+}
+
+func shim(_ name: String, _ imports: String = "", links: [String] = []) -> Target {
     .target(
-        name: "CRocksDBShim", dependencies: ["CRocksDB"],
+        name: name, dependencies: targets(imports), path: "Sources/C/\(name)",
         cxxSettings: [.unsafeFlags(["-std=c++17", "-fno-rtti"])],
-        linkerSettings: [.linkedLibrary("rocksdb"), .linkedLibrary("stdc++")]),
-    .target(
-        name: "COpenSSLShim", dependencies: ["COpenSSL"],
-        linkerSettings: [.linkedLibrary("ssl"), .linkedLibrary("crypto")]),
-    .target(
-        name: "CZstdShim", dependencies: ["CZstd"],
-        linkerSettings: [.linkedLibrary("zstd")]),
+        linkerSettings: links.map { .linkedLibrary($0) })
+}
 
-    module("Primitives", ["CChecksum"]),
-    module("Wire", ["Primitives"]),
-    module("OrderedStorage", ["Primitives"]),
-    module("Telemetry", ["Primitives"]),
+let all: [Target] = [
+    system("CRocksDB", apt: "librocksdb-dev"),
+    system("COpenSSL", apt: "libssl-dev"),
+    system("CZstd", apt: "libzstd-dev"),
+    system("CZlib", apt: "zlib1g-dev"),
+    shim("CLinux"),
+    shim("CChecksum"),
+    shim("CSimulation"),
+    shim("CThumbnail"),
+    shim("CRocksDBShim", "CRocksDB", links: ["rocksdb", "stdc++"]),
+    shim("COpenSSLShim", "COpenSSL", links: ["ssl", "crypto"]),
+    shim("CZstdShim", "CZstd", links: ["zstd"]),
 
-    module("Consensus", base),
-    module("Placement", base),
-    module("Catalog", base + ["Placement"]),
-    module("ChunkProtocol", base + ["Placement"]),
-    module("CachePolicy", base),
-    module("Documents", base),
-    module("Signing", base + ["Documents"]),
-    module("HTTPSyntax", base),
+    .target(name: "CPage", path: "Sources/Web/CPage"),
+//BEGIN
 
-    module("IORuntime", base + ["CLinux"]),
-    module("Cryptography", shellBase + ["Signing", "COpenSSL", "COpenSSLShim"]),
-    module("SimulatedRuntime", shellBase + ["Cryptography", "CSimulation"]),
-    module("RocksStore", shellBase + ["CRocksDB", "CRocksDBShim"]),
-    module("ChunkStore", shellBase + ["ChunkProtocol", "Placement", "Documents"]),
-    module("PeerTransport", shellBase + ["Cryptography"]),
-    module("HTTPTransport", shellBase + ["HTTPSyntax", "Cryptography"]),
+    module("Sources/Base/OrderedStorage", "Primitives"),
+    module("Sources/Base/Primitives", "CChecksum"),
+    module("Sources/Base/Telemetry", "Primitives"),
+    module("Sources/Base/Wire", "Primitives"),
 
-    module("ClusterClient", shellBase + cores + ["PeerTransport"]),
-    module(
-        "ObjectAccess",
-        shellBase + [
-            "ClusterClient", "PeerTransport", "Catalog", "Placement", "ChunkProtocol",
-            "CachePolicy", "Cryptography", "CZstdShim",
-        ]),
+    module("Sources/Core/CachePolicy", "Primitives Wire"),
+    module("Sources/Core/Catalog", "OrderedStorage Placement Primitives Wire"),
+    module("Sources/Core/ChunkProtocol", "Placement Primitives Wire"),
+    module("Sources/Core/Consensus", "Primitives Wire"),
+    module("Sources/Core/Formats", "Primitives"),
+    module("Sources/Core/HTTPSyntax", "Primitives"),
+    module("Sources/Core/Placement", "Primitives Wire"),
+    module("Sources/Core/Signing", "Formats Primitives"),
 
-    module(
-        "DriveAccess",
-        shellBase + ["ObjectAccess", "ClusterClient", "Catalog", "Cryptography"]),
+    module("Sources/Runtime/Cryptography", "COpenSSL COpenSSLShim IORuntime Primitives Signing"),
+    module("Sources/Runtime/HTTPTransport", "Cryptography HTTPSyntax IORuntime Primitives"),
+    module("Sources/Runtime/IORuntime", "CLinux Primitives"),
+    module("Sources/Runtime/PeerTransport", "Cryptography IORuntime Primitives Telemetry Wire"),
+    module("Sources/Runtime/RocksStore", "CRocksDB CRocksDBShim OrderedStorage Primitives"),
 
     module(
-        "Gateway",
-        shellBase + [
-            "CZlib", "DriveAccess", "ObjectAccess", "ClusterClient", "Catalog", "HTTPTransport",
-            "HTTPSyntax",
-            "Documents", "Signing", "Cryptography",
-        ]),
+        "Sources/Cluster/ChunkStore",
+        "ChunkProtocol Formats IORuntime OrderedStorage Primitives Telemetry"),
+    module(
+        "Sources/Cluster/ClusterClient",
+        """
+        CachePolicy Catalog ChunkProtocol IORuntime PeerTransport Placement Primitives Signing
+        Telemetry Wire
+        """),
+    module(
+        "Sources/Cluster/MetaNode",
+        """
+        CachePolicy Catalog ChunkProtocol ClusterClient Consensus Cryptography IORuntime
+        OrderedStorage PeerTransport Placement Primitives Signing Telemetry Wire
+        """),
+    module(
+        "Sources/Cluster/StoreNode",
+        """
+        Catalog ChunkProtocol ChunkStore ClusterClient IORuntime PeerTransport Placement Primitives
+        Telemetry Wire
+        """),
 
     module(
-        "S3Door",
-        shellBase + [
-            "Gateway", "ObjectAccess", "Catalog", "HTTPTransport", "HTTPSyntax", "Documents",
-            "Signing", "Cryptography",
-        ]),
+        "Sources/Edge/DriveAccess",
+        "Catalog ClusterClient Cryptography Formats IORuntime ObjectAccess Primitives Wire"),
     module(
-        "LinkDoor",
-        shellBase + [
-            "Gateway", "ObjectAccess", "ClusterClient", "Catalog", "CachePolicy",
-            "HTTPTransport", "HTTPSyntax", "Documents", "Signing", "Cryptography",
-        ]),
+        "Sources/Edge/EdgeNode",
+        """
+        Catalog ClusterClient Cryptography DriveAccess FilesAPI Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess PeerTransport Primitives S3API SignedURLs Telemetry WebDAV WebUI Wire
+        """),
+    module(
+        "Sources/Edge/FilesAPI",
+        """
+        Catalog ChunkProtocol ClusterClient Cryptography DriveAccess Formats Gateway HTTPSyntax
+        HTTPTransport IORuntime ObjectAccess Primitives Wire
+        """),
+    module(
+        "Sources/Edge/Gateway",
+        """
+        CZlib Catalog ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives Signing
+        """),
+    module(
+        "Sources/Edge/ObjectAccess",
+        """
+        CZstdShim CachePolicy Catalog ChunkProtocol ClusterClient Cryptography IORuntime
+        PeerTransport Placement Primitives Telemetry Wire
+        """),
+    module(
+        "Sources/Edge/S3API",
+        """
+        Catalog Cryptography Formats Gateway HTTPSyntax HTTPTransport ObjectAccess Primitives
+        Signing Wire
+        """),
+    module(
+        "Sources/Edge/SignedURLs",
+        """
+        CachePolicy Catalog ClusterClient Cryptography Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives Signing Telemetry
+        """),
+    module(
+        "Sources/Edge/WebDAV",
+        """
+        CachePolicy Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport
+        IORuntime ObjectAccess Primitives Telemetry Wire
+        """),
+    module(
+        "Sources/Edge/WebUI",
+        """
+        CPage Catalog Cryptography DriveAccess Formats Gateway HTTPSyntax HTTPTransport IORuntime
+        ObjectAccess Primitives
+        """),
 
     module(
-        "FilesDoor",
-        shellBase + [
-            "DriveAccess", "Gateway", "ObjectAccess", "ClusterClient", "ChunkProtocol", "Catalog",
-            "HTTPTransport", "HTTPSyntax",
-            "Documents",
-        ]),
+        "Sources/Client/FileClient",
+        "Cryptography Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing Telemetry"),
+    module("Sources/Client/Settings", "FileClient IORuntime Primitives Telemetry"),
 
     module(
-        "PageDoor",
-        shellBase + [
-            "CPage", "DriveAccess", "Gateway", "ObjectAccess", "Catalog", "HTTPTransport",
-            "HTTPSyntax", "Documents", "Cryptography",
-        ]),
-
-    module(
-        "DAVDoor",
-        shellBase + [
-            "DriveAccess", "Gateway", "ObjectAccess", "Catalog", "HTTPTransport", "HTTPSyntax",
-            "Documents", "Cryptography", "CachePolicy",
-        ]),
-
-    module(
-        "EdgeNode",
-        shellBase + [
-            "S3Door", "LinkDoor", "FilesDoor", "PageDoor", "DAVDoor", "DriveAccess", "Gateway",
-            "ObjectAccess", "ClusterClient", "Catalog",
-            "CachePolicy", "PeerTransport", "HTTPTransport", "HTTPSyntax", "Cryptography",
-        ]),
-    module("MetaNode", shellBase + cores + ["PeerTransport", "ClusterClient", "Cryptography"]),
-    module(
-        "StoreNode",
-        shellBase + cores + ["ChunkStore", "PeerTransport", "ClusterClient", "Cryptography"]),
-    module(
-        "FileClient",
-        shellBase + ["Documents", "Signing", "HTTPSyntax", "HTTPTransport", "Cryptography"]),
-
-    module("Settings", shellBase + ["EdgeNode", "MetaNode", "StoreNode", "FileClient"]),
-    module(
-        "Node",
-        shellBase + cores + [
-            "EdgeNode", "MetaNode", "StoreNode", "ChunkStore", "DriveAccess", "ObjectAccess",
-            "PeerTransport", "HTTPTransport", "ClusterClient", "Cryptography", "Settings",
-        ]),
-    module(
-        "Simulation",
-        shellBase + cores + [
-            "Node", "MetaNode", "StoreNode", "ChunkStore", "ClusterClient", "ObjectAccess",
-            "PeerTransport",
-            "FileClient", "HTTPTransport", "SimulatedRuntime", "Settings", "Cryptography",
-        ]),
-    module("ChaosKit", shellBase + ["FileClient", "Settings"]),
-
+        "Sources/Programs/Node",
+        """
+        Catalog ChunkProtocol ChunkStore ClusterClient Consensus Cryptography DriveAccess EdgeNode
+        Formats HTTPSyntax HTTPTransport IORuntime MetaNode ObjectAccess OrderedStorage
+        PeerTransport Placement Primitives Settings StoreNode Telemetry Wire
+        """),
     program(
-        "holdfast",
-        [
-            "Node", "Catalog", "DriveAccess", "RocksStore", "ChunkStore", "FileClient", "Settings",
-            "Documents", "Cryptography", "CPicture",
-        ]),
-    program("holdfast-simulate", ["Simulation", "Settings"]),
-    program("holdfast-chaos", ["ChaosKit", "FileClient", "Settings"]),
-    program(
-        "holdfast-bench",
-        ["Node", "ClusterClient", "Catalog", "Placement", "Documents", "Settings"]),
-]
+        "Sources/Programs/holdfast",
+        """
+        CThumbnail Catalog ChunkStore Cryptography DriveAccess FileClient Formats IORuntime Node
+        OrderedStorage Primitives RocksStore Settings Telemetry
+        """),
 
-let testTargets: [Target] = [
-    .target(
-        name: "Support", dependencies: (shellBase + ["SimulatedRuntime"]).map { .byName(name: $0) },
-        path: "Tests/Support", swiftSettings: swiftSettings),
-    .target(
-        name: "CatalogNames",
-        dependencies: (base + ["Catalog", "Placement"]).map { .byName(name: $0) },
-        path: "Tests/CatalogNames", swiftSettings: swiftSettings),
-    tests("PrimitivesTests"),
-    tests("WireTests"),
-    tests("OrderedStorageTests", ["Support"]),
-    tests("TelemetryTests"),
-    tests("ConsensusTests", ["Consensus", "Support"], resources: [.copy("Scripts")]),
-    tests("PlacementTests", ["Placement"]),
+    module("Sources/Testing/ChaosKit", "FileClient IORuntime Primitives Telemetry"),
+    module(
+        "Sources/Testing/SimulatedRuntime",
+        "CSimulation Cryptography IORuntime OrderedStorage Primitives"),
+    module(
+        "Sources/Testing/Simulation",
+        """
+        Catalog ChunkStore ClusterClient Consensus Cryptography FileClient HTTPSyntax HTTPTransport
+        IORuntime MetaNode Node ObjectAccess OrderedStorage Placement Primitives SimulatedRuntime
+        StoreNode Telemetry Wire
+        """),
+    program(
+        "Sources/Testing/holdfast-bench",
+        "Catalog ClusterClient Formats IORuntime Node Placement Primitives Settings"),
+    program("Sources/Testing/holdfast-chaos", "ChaosKit IORuntime Primitives Settings"),
+    program("Sources/Testing/holdfast-simulate", "IORuntime Primitives Settings Simulation"),
+
+    module("Tests/Support/CatalogNames", "Catalog Placement Primitives"),
+    module("Tests/Support/Checkout", ""),
+    module(
+        "Tests/Support/SimulatedAPI",
+        """
+        Catalog CatalogNames ClusterClient Cryptography DriveAccess Formats HTTPSyntax HTTPTransport
+        IORuntime MetaNode Node ObjectAccess Primitives SimulatedRuntime Simulation Wire
+        """),
+    module("Tests/Support/StoreContract", "OrderedStorage Primitives"),
+    tests("Tests/Base/OrderedStorageTests", "OrderedStorage Primitives StoreContract"),
+    tests("Tests/Base/PrimitivesTests", "Primitives"),
+    tests("Tests/Base/TelemetryTests", "Primitives Telemetry"),
+    tests("Tests/Base/WireTests", "Primitives Wire"),
+    tests("Tests/Core/CachePolicyTests", "CachePolicy Primitives Wire"),
     tests(
-        "CatalogTests", ["Catalog", "CatalogNames", "Placement"], resources: [.copy("Recordings")]),
-    tests("ChunkProtocolTests", ["ChunkProtocol", "Placement"]),
-    tests("CachePolicyTests", ["CachePolicy"]),
-    tests("DocumentsTests", ["Documents"], resources: [.copy("Archives")]),
-    tests("SigningTests", ["Signing", "Cryptography", "IORuntime"]),
-    tests("HTTPSyntaxTests", ["HTTPSyntax"]),
-    tests("IORuntimeTests", ["IORuntime"]),
-    tests("CryptographyTests", ["Cryptography", "IORuntime", "SimulatedRuntime"]),
-    tests("SimulatedRuntimeTests", ["SimulatedRuntime", "IORuntime", "Cryptography", "Support"]),
-    tests("RocksStoreTests", ["RocksStore", "IORuntime", "Support"]),
+        "Tests/Core/CatalogTests",
+        "Catalog CatalogNames OrderedStorage Placement Primitives Wire", data: ["Recordings"]),
+    tests("Tests/Core/ChunkProtocolTests", "ChunkProtocol Placement Primitives Wire"),
+    tests("Tests/Core/ConsensusTests", "Consensus Primitives Wire", data: ["Scripts"]),
+    tests("Tests/Core/FormatsTests", "Formats Primitives", data: ["Archives"]),
+    tests("Tests/Core/HTTPSyntaxTests", "HTTPSyntax Primitives"),
+    tests("Tests/Core/PlacementTests", "Placement Primitives Wire"),
+    tests("Tests/Core/SigningTests", "Cryptography Primitives Signing"),
+    tests("Tests/Runtime/CryptographyTests", "Cryptography IORuntime Primitives"),
     tests(
-        "ChunkStoreTests",
-        [
-            "ChunkStore", "StoreNode", "ChunkProtocol", "Catalog", "Placement", "PeerTransport",
-            "IORuntime", "SimulatedRuntime", "RocksStore",
-        ]),
+        "Tests/Runtime/HTTPTransportTests",
+        "Cryptography HTTPSyntax HTTPTransport IORuntime Primitives SimulatedRuntime"),
+    tests("Tests/Runtime/IORuntimeTests", "IORuntime Primitives"),
     tests(
-        "PeerTransportTests", ["PeerTransport", "IORuntime", "Cryptography", "SimulatedRuntime"]),
+        "Tests/Runtime/PeerTransportTests",
+        "Cryptography IORuntime PeerTransport Primitives SimulatedRuntime Telemetry Wire"),
+    tests("Tests/Runtime/RocksStoreTests", "OrderedStorage Primitives RocksStore StoreContract"),
     tests(
-        "HTTPTransportTests",
-        ["HTTPTransport", "HTTPSyntax", "IORuntime", "Cryptography", "SimulatedRuntime"]),
+        "Tests/Cluster/ChunkStoreTests",
+        """
+        Catalog ChunkProtocol ChunkStore IORuntime OrderedStorage PeerTransport Primitives
+        RocksStore SimulatedRuntime StoreNode Telemetry Wire
+        """),
     tests(
-        "ObjectAccessTests",
-        [
-            "CatalogNames", "ObjectAccess", "ClusterClient", "Catalog", "Placement",
-            "ChunkProtocol",
-            "CachePolicy", "PeerTransport", "IORuntime", "Cryptography", "SimulatedRuntime",
-        ]),
-    tests("FilesDoorTests", ["FilesDoor", "HTTPSyntax"]),
-    tests("DriveAccessTests", ["DriveAccess", "Catalog"]),
-    tests("PageDoorTests", ["PageDoor"]),
+        "Tests/Cluster/ClusterClientTests",
+        """
+        CachePolicy Catalog CatalogNames ClusterClient IORuntime OrderedStorage PeerTransport
+        Placement Primitives Signing SimulatedRuntime Telemetry Wire
+        """),
     tests(
-        "DAVDoorTests", ["DAVDoor", "Catalog", "HTTPSyntax", "SimulatedRuntime", "IORuntime"]),
+        "Tests/Cluster/MetaNodeTests",
+        """
+        Catalog CatalogNames ClusterClient Consensus Cryptography IORuntime MetaNode OrderedStorage
+        PeerTransport Placement Primitives SimulatedRuntime Telemetry Wire
+        """),
+    tests("Tests/Edge/DriveAccessTests", "Catalog DriveAccess Primitives"),
+    tests("Tests/Edge/EdgeNodeTests", "EdgeNode HTTPSyntax Primitives Wire"),
     tests(
-        "GatewayTests",
-        [
-            "Gateway", "ObjectAccess", "Catalog", "HTTPSyntax", "Signing", "Cryptography",
-            "IORuntime",
-        ]),
+        "Tests/Edge/FilesAPITests",
+        """
+        Catalog CatalogNames Checkout ClusterClient Cryptography DriveAccess FileClient FilesAPI
+        Formats HTTPSyntax IORuntime Node ObjectAccess Primitives Signing SimulatedAPI
+        SimulatedRuntime Simulation Telemetry
+        """),
     tests(
-        "S3DoorTests",
-        [
-            "S3Door", "Gateway", "ObjectAccess", "ClusterClient", "Catalog",
-            "HTTPTransport", "HTTPSyntax", "Documents", "Signing", "Cryptography", "IORuntime",
-        ]),
+        "Tests/Edge/GatewayTests",
+        "Catalog Cryptography Gateway HTTPSyntax IORuntime ObjectAccess Primitives Signing"),
     tests(
-        "EdgeNodeTests", ["EdgeNode", "HTTPSyntax"]),
+        "Tests/Edge/ObjectAccessTests",
+        """
+        CachePolicy Catalog CatalogNames ChunkProtocol ClusterClient Cryptography IORuntime
+        ObjectAccess OrderedStorage PeerTransport Placement Primitives SimulatedRuntime Telemetry
+        Wire
+        """),
     tests(
-        "LinkDoorTests",
-        [
-            "LinkDoor", "Gateway", "ObjectAccess", "ClusterClient", "Catalog",
-            "HTTPTransport", "HTTPSyntax", "Documents", "Signing", "Cryptography",
-            "SimulatedRuntime", "IORuntime",
-        ]),
+        "Tests/Edge/S3APITests",
+        """
+        Catalog Checkout ClusterClient Cryptography Formats Gateway HTTPSyntax ObjectAccess
+        Primitives S3API Signing Wire
+        """),
     tests(
-        "MetaNodeTests",
-        [
-            "CatalogNames", "MetaNode", "ClusterClient", "PeerTransport", "Cryptography",
-            "SimulatedRuntime",
-            "IORuntime",
-        ] + cores),
+        "Tests/Edge/SignedURLsTests",
+        """
+        Catalog Formats Gateway HTTPSyntax IORuntime ObjectAccess Primitives SignedURLs Signing
+        SimulatedRuntime
+        """),
     tests(
-        "ClusterClientTests",
-        ["CatalogNames", "ClusterClient", "PeerTransport", "SimulatedRuntime", "IORuntime"] + cores),
+        "Tests/Edge/WebDAVTests",
+        "Catalog DriveAccess Formats HTTPSyntax IORuntime Primitives SimulatedRuntime WebDAV Wire"),
+    tests("Tests/Edge/WebUITests", "WebUI"),
     tests(
-        "NodeTests",
-        [
-            "CatalogNames", "Node", "MetaNode", "StoreNode", "ObjectAccess", "ClusterClient",
-            "Settings",
-            "IORuntime",
-            "SimulatedRuntime", "Cryptography",
-        ] + cores),
+        "Tests/Client/FileClientTests",
+        """
+        Cryptography FileClient Formats HTTPSyntax HTTPTransport IORuntime Primitives Signing
+        SimulatedRuntime Telemetry
+        """),
     tests(
-        "FileClientTests",
-        [
-            "FileClient", "HTTPTransport", "HTTPSyntax", "Documents", "Signing", "IORuntime",
-            "Cryptography", "SimulatedRuntime",
-        ]),
-    tests("SettingsTests", ["Settings", "FileClient", "IORuntime", "SimulatedRuntime"]),
+        "Tests/Client/SettingsTests",
+        "FileClient IORuntime Primitives Settings SimulatedRuntime Telemetry"),
     tests(
-        "SimulationTests",
-        [
-            "CatalogNames", "DriveAccess", "Simulation", "SimulatedRuntime", "Node", "MetaNode",
-            "StoreNode",
-            "ChunkStore",
-            "ClusterClient",
-            "ObjectAccess", "PeerTransport", "FileClient", "HTTPTransport", "Cryptography",
-            "IORuntime",
-        ] + cores),
+        "Tests/Programs/ClusterTests",
+        "ChaosKit Checkout FileClient HTTPSyntax HTTPTransport IORuntime Primitives holdfast"),
     tests(
-        "ClusterTests",
-        ["IORuntime", "FileClient", "ChaosKit", "HTTPTransport", "HTTPSyntax", "holdfast"],
-        resources: [.copy("Clients")]),
-    tests("TidyTests", ["IORuntime"]),
+        "Tests/Programs/NodeTests",
+        """
+        Catalog CatalogNames ChunkProtocol ClusterClient Consensus Cryptography IORuntime MetaNode
+        Node ObjectAccess Placement Primitives Settings SimulatedRuntime StoreNode
+        """),
+    tests(
+        "Tests/Testing/SimulatedRuntimeTests",
+        "Cryptography IORuntime OrderedStorage Primitives SimulatedRuntime StoreContract"),
+    tests(
+        "Tests/Testing/SimulationTests",
+        """
+        Catalog CatalogNames Checkout ChunkProtocol ChunkStore ClusterClient Consensus Cryptography
+        DriveAccess FileClient Formats HTTPSyntax HTTPTransport IORuntime MetaNode Node ObjectAccess
+        OrderedStorage PeerTransport Placement Primitives SimulatedAPI SimulatedRuntime Simulation
+        StoreNode Telemetry Wire
+        """),
+    tests("Tests/Tidy", ""),
+//END
 ]
 
 /// The named targets and everything that they depend on, in their original order.
-func closure(of names: [String], in targets: [Target]) -> [Target] {
+func closure(of names: [String]) -> [Target] {
     var needed = Set(names)
-    for _ in targets {
-        for target in targets where needed.contains(target.name) {
+    for _ in all {
+        for target in all where needed.contains(target.name) {
             for case .byNameItem(let name, _) in target.dependencies { needed.insert(name) }
         }
     }
-    return targets.filter { needed.contains($0.name) }
+    return all.filter { needed.contains($0.name) }
 }
 
-let targets = libraries + testTargets
-let package = Package(
-    name: "holdfast", targets: selected.map { closure(of: $0, in: targets) } ?? targets)
+let package = Package(name: "holdfast", targets: selected.map(closure) ?? all)

@@ -4,7 +4,7 @@ programs=$root/.build/release
 
 build() {
     local log=$root/.build/build.log product
-    "$root/ops/packages"
+    "$root/ops/setup/install-packages"
     echo "building (some minutes the first time)"
     mkdir -p "$root/.build"
     for product in holdfast holdfast-chaos; do

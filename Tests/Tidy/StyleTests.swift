@@ -101,8 +101,8 @@ let bans: [Ban] = [
 
     @Test func `the binary has every file of the web page`() throws {
         let types: Set = ["js", "css", "html", "svg"]
-        let files = try self.tree.files(under: "Sources/CPage/files", extensions: types)
-            .map { String($0.path.dropFirst("Sources/CPage/files/".count)) }
+        let files = try self.tree.files(under: "Sources/Web/app", extensions: types)
+            .map { String($0.path.dropFirst("Sources/Web/app/".count)) }
         let listed = try self.tree.text("Sources/CPage/page.c").components(separatedBy: "\n")
             .filter { $0.hasPrefix("FILE(\"") }.map { String($0.dropFirst(6).dropLast(2)) }
         #expect(files.count > 20)

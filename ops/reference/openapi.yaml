@@ -3,11 +3,11 @@ info:
   title: Holdfast files API
   version: "1"
   description: >
-    People sign in and keep files in drives. Every edge answers every request.
+    Users sign in and keep files in drives. Every edge answers every request.
 
     Clients send the token of a session as `Authorization: Bearer TOKEN`, as the password of basic
     authentication, or in the cookie that signing in without a `scope` sets. Requests that change something
-    with a cookie need the header `X-Requested-With`. A person who may not see a file gets 404, as for one that isn't there.
+    with a cookie need the header `X-Requested-With`. A user who may not see a file gets 404, as for one that isn't there.
     Errors are problem documents (RFC 9457). Numbers above 2^53 are strings.
 
     Sensitive operations answer 403 with the type `reauthentication-required` if the session's user gave the
@@ -34,20 +34,20 @@ paths:
               properties:
                 username: {type: string, maxLength: 40}
                 password: {type: string, maxLength: 200}
-                label: {type: string, maxLength: 256, nullable: true, description: What the person knows the device by}
+                label: {type: string, maxLength: 256, nullable: true, description: What the user knows the device by}
                 code:
                   type: string
                   maxLength: 64
                   nullable: true
                   description: >-
-                    From the person's app, or a recovery code. Without one the answer is
-                    401 with the type `code-needed`, if the person has a second factor
+                    From the user's app, or a recovery code. Without one the answer is
+                    401 with the type `code-needed`, if the user has a second factor
                 scope: {$ref: "#/components/schemas/Scope"}
       responses:
         "201": {$ref: "#/components/responses/Session"}
         default: {$ref: "#/components/responses/Problem"}
     get:
-      summary: The person's sessions
+      summary: The user's sessions
       responses:
         "200":
           description: All sessions that have not ended
@@ -84,12 +84,12 @@ paths:
       summary: Who is signed in, and their drive
       responses:
         "200":
-          description: The person
+          description: The user
           content:
             application/json:
               schema:
                 allOf:
-                  - $ref: "#/components/schemas/Person"
+                  - $ref: "#/components/schemas/User"
                   - type: object
                     required: [drive]
                     properties:
@@ -100,7 +100,7 @@ paths:
                           - {$ref: "#/components/schemas/Drive"}
         default: {$ref: "#/components/responses/Problem"}
     patch:
-      summary: Change how others see the person. Members that are missing stay
+      summary: Change how others see the user. Members that are missing stay
       requestBody:
         required: true
         content:
@@ -112,10 +112,10 @@ paths:
                 email: {type: string, maxLength: 256, nullable: true}
       responses:
         "200":
-          description: The person as they are now
+          description: The user as they are now
           content:
             application/json:
-              schema: {$ref: "#/components/schemas/Person"}
+              schema: {$ref: "#/components/schemas/User"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/me/reauthenticate:
     post:
@@ -150,14 +150,14 @@ paths:
                   type: string
                   maxLength: 64
                   nullable: true
-                  description: Needed if the person has a second factor
+                  description: Needed if the user has a second factor
       responses:
         "201": {$ref: "#/components/responses/Session"}
         "204": {description: "The password is changed. The code is used up, so sign in with the next one"}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/me/second-factor:
+  /v1/me/two-factor:
     get:
-      summary: Whether the person needs a code to sign in
+      summary: Whether the user needs a code to sign in
       responses:
         "200":
           description: Whether there is a second factor
@@ -207,7 +207,7 @@ paths:
                   recovery_codes: {type: array, items: {type: string}}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Let the person sign in with the password alone. Sensitive
+      summary: Let the user sign in with the password alone. Sensitive
       responses:
         "204": {description: No code is needed any more}
         default: {$ref: "#/components/responses/Problem"}
@@ -215,7 +215,7 @@ paths:
     post:
       summary: Accept an invitation with a password, and sign in
       description: >
-        A person with a second factor has the new password after a 401 with the type `code-needed`, too, and signs
+        A user with a second factor has the new password after a 401 with the type `code-needed`, too, and signs
         in with a code.
       security: []
       requestBody:
@@ -235,7 +235,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/access-keys:
     get:
-      summary: The person's keys for S3
+      summary: The user's keys for S3
       responses:
         "200":
           description: All keys, without their secrets
@@ -255,7 +255,7 @@ paths:
                         active: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Make a key for S3. It opens the person's drive and buckets. Sensitive
+      summary: Make a key for S3. It opens the user's drive and buckets. Sensitive
       responses:
         "201":
           description: The key. Nobody can see the secret again
@@ -276,9 +276,9 @@ paths:
       responses:
         "204": {description: The key opens nothing any more}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/people:
+  /v1/users:
     post:
-      summary: Create a person with a drive. Only for administrators. Sensitive
+      summary: Create a user with a drive. Only for administrators. Sensitive
       requestBody:
         required: true
         content:
@@ -296,7 +296,7 @@ paths:
                 quota_bytes: {type: integer, minimum: 0, nullable: true}
       responses:
         "201":
-          description: The person
+          description: The user
           content:
             application/json:
               schema:
@@ -310,18 +310,18 @@ paths:
       summary: Everybody. Only for administrators
       responses:
         "200":
-          description: All people
+          description: All users
           content:
             application/json:
               schema:
                 type: object
-                required: [people]
+                required: [users]
                 properties:
-                  people:
+                  users:
                     type: array
-                    items: {$ref: "#/components/schemas/Person"}
+                    items: {$ref: "#/components/schemas/User"}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/people/{name}:
+  /v1/users/{name}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}
     patch:
@@ -343,7 +343,7 @@ paths:
         "204": {description: The account is changed}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Remove a person for good. Only for administrators. Sensitive
+      summary: Remove a user for good. Only for administrators. Sensitive
       parameters:
         - name: heir
           in: query
@@ -351,11 +351,11 @@ paths:
           schema: {type: string}
           description: 'Who gets the drive, or `nobody`: then it is deleted'
       responses:
-        "204": {description: The person is gone. Their name is never given out again}
+        "204": {description: The user is gone. Their name is never given out again}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/people/{name}/invitation:
+  /v1/users/{name}/invitation:
     post:
-      summary: End a person's password, and invite them to choose another. Only for administrators. Sensitive
+      summary: End a user's password, and invite them to choose another. Only for administrators. Sensitive
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
@@ -367,7 +367,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/teams:
     get:
-      summary: The teams of the person. Administrators see all teams
+      summary: The teams of the user. Administrators see all teams
       responses:
         "200":
           description: The teams
@@ -403,7 +403,7 @@ paths:
           in: query
           required: true
           schema: {type: string}
-          description: 'The person or team that gets the drives, or `nobody`: then they are deleted'
+          description: 'The user or team that gets the drives, or `nobody`: then they are deleted'
       responses:
         "204": {description: The team is gone. Its name is never given out again}
         default: {$ref: "#/components/responses/Problem"}
@@ -412,7 +412,7 @@ paths:
       - {name: name, in: path, required: true, schema: {type: string}}
       - {name: username, in: path, required: true, schema: {type: string}}
     put:
-      summary: Give a person a role in a team. Only for managers of the team and administrators
+      summary: Give a user a role in a team. Only for managers of the team and administrators
       requestBody:
         required: true
         content:
@@ -423,12 +423,12 @@ paths:
               properties:
                 role: {$ref: "#/components/schemas/Role"}
       responses:
-        "204": {description: The person has the role in all drives of the team}
+        "204": {description: The user has the role in all drives of the team}
         default: {$ref: "#/components/responses/Problem"}
     delete:
-      summary: Take a person out of a team. People may leave by themselves
+      summary: Take a user out of a team. Users may leave by themselves
       responses:
-        "204": {description: Every edge refuses the person within a second}
+        "204": {description: Every edge refuses the user within a second}
         default: {$ref: "#/components/responses/Problem"}
   /v1/teams/{name}/drives:
     post:
@@ -463,12 +463,12 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/drives:
     get:
-      summary: The drives of the person and of their teams, and those that others share as a whole
+      summary: The drives of the user and of their teams, and those that others share as a whole
       parameters:
         - name: owner
           in: query
           schema: {type: string}
-          description: The name of a person or team, for administrators. They get the drives that it owns
+          description: The name of a user or team, for administrators. They get the drives that it owns
       responses:
         "200":
           description: The drives
@@ -641,7 +641,7 @@ paths:
         "201": {$ref: "#/components/responses/File"}
         "202": {$ref: "#/components/responses/Job"}
         default: {$ref: "#/components/responses/Problem"}
-  /v1/files/{id}/picture:
+  /v1/files/{id}/thumbnail:
     parameters:
       - {$ref: "#/components/parameters/id"}
       - name: version_id
@@ -722,7 +722,7 @@ paths:
         "200": {$ref: "#/components/responses/Grants"}
         default: {$ref: "#/components/responses/Problem"}
     post:
-      summary: Give a person or a team a role. It holds for everything below a folder
+      summary: Give a user or a team a role. It holds for everything below a folder
       requestBody:
         required: true
         content:
@@ -731,19 +731,19 @@ paths:
               type: object
               required: [username, role]
               properties:
-                username: {type: string, maxLength: 40, description: Of a person or a team}
+                username: {type: string, maxLength: 40, description: Of a user or a team}
                 role: {$ref: "#/components/schemas/Role"}
       responses:
         "201": {$ref: "#/components/responses/File"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/grants/{name}:
     delete:
-      summary: Take a role away. People may give up their own
+      summary: Take a role away. Users may give up their own
       parameters:
         - {$ref: "#/components/parameters/id"}
         - {name: name, in: path, required: true, schema: {type: string}}
       responses:
-        "204": {description: Every edge refuses the person from now on}
+        "204": {description: Every edge refuses the user from now on}
         default: {$ref: "#/components/responses/Problem"}
   /v1/files/{id}/nested-links:
     get:
@@ -801,7 +801,7 @@ paths:
                 lifetime_seconds: {type: integer, minimum: 1, maximum: 315360000, nullable: true}
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
-                most_downloads:
+                max_downloads:
                   type: integer
                   minimum: 1
                   maximum: 1000
@@ -843,7 +843,7 @@ paths:
                   description: From now on
                 password: {type: string, maxLength: 1024, nullable: true}
                 role: {$ref: "#/components/schemas/LinkRole"}
-                most_downloads: {type: integer, minimum: 1, maximum: 1000, nullable: true}
+                max_downloads: {type: integer, minimum: 1, maximum: 1000, nullable: true}
       responses:
         "200":
           description: The link as it is now
@@ -858,7 +858,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/with-me:
     get:
-      summary: What others share with the person
+      summary: What others share with the user
       responses:
         "200":
           description: The files and folders
@@ -882,7 +882,7 @@ paths:
                         team:
                           type: string
                           nullable: true
-                          description: 'The team that it is shared with; null: the person'
+                          description: 'The team that it is shared with; null: the user'
                         shared_at: {type: string, format: date-time}
                         hidden: {type: boolean}
         default: {$ref: "#/components/responses/Problem"}
@@ -905,7 +905,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/shares/by-me:
     get:
-      summary: What the person shares from their drive
+      summary: What the user shares from their drive
       responses:
         "200":
           description: Who has a role on which file, and the links. What was deleted is left out
@@ -930,7 +930,7 @@ paths:
     get:
       summary: The files of a drive that were stored last, the latest first. Only for managers of the drive
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the person's own}
+        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 50}}
       responses:
         "200":
@@ -951,7 +951,7 @@ paths:
         - name: folder
           in: query
           schema: {type: string}
-          description: The id of a folder; by default the person's drive
+          description: The id of a folder; by default the user's drive
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
@@ -1089,7 +1089,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/uploads:
     get:
-      summary: The unfinished uploads of the person
+      summary: The unfinished uploads of the user
       parameters:
         - name: drive
           in: query
@@ -1230,7 +1230,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/jobs:
     get:
-      summary: The person's copies and moves that go on after their request was answered, and those that have ended
+      summary: The user's copies and moves that go on after their request was answered, and those that have ended
       responses:
         "200":
           description: The jobs
@@ -1255,14 +1255,14 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/audit:
     get:
-      summary: What people did in a drive within the last 90 days, the latest first. Only for managers of the drive
+      summary: What users did in a drive within the last 90 days, the latest first. Only for managers of the drive
       description: >
         With `about=account`, the answer has only what was done to the account of that name, and its sign-ins.
         Administrators may ask for this about everybody. A page may then have fewer entries than `limit`, or none: go on
         as long as there is a `next_cursor`.
       parameters:
         - {name: about, in: query, schema: {type: string, enum: [account]}}
-        - {name: drive, in: query, schema: {type: string}, description: By default the person's own}
+        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
@@ -1286,7 +1286,7 @@ paths:
                           type: string
                           enum:
                             [read, created, changed, moved, deleted, deletedForGood, shared, unshared, linkCreated,
-                             linkDeleted, linkChanged, signedIn, passwordChanged, personChanged, personRemoved,
+                             linkDeleted, linkChanged, signedIn, passwordChanged, userChanged, userRemoved,
                              secondFactorChanged, passwordReset, accessKeyCreated, accessKeyDeleted, memberAdded,
                              memberRemoved, driveTransferred, versionsDeleted]
                         username: {type: string}
@@ -1306,7 +1306,7 @@ paths:
     get:
       summary: What was deleted in a drive, the latest first
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the person's own}
+        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {$ref: "#/components/parameters/cursor"}
       responses:
@@ -1315,7 +1315,7 @@ paths:
     delete:
       summary: Delete everything in the trash for good. Only for managers of the drive
       parameters:
-        - {name: drive, in: query, schema: {type: string}, description: By default the person's own}
+        - {name: drive, in: query, schema: {type: string}, description: By default the user's own}
       responses:
         "204": {description: Nobody can bring it back}
         default: {$ref: "#/components/responses/Problem"}
@@ -1324,7 +1324,7 @@ paths:
       summary: What may have been deleted by mistake
       description: >
         More than 1,000 items, or more than half of a drive with at least 50, that were deleted within a minute. Of the
-        last 7 days, in all drives of the person, the latest first in each.
+        last 7 days, in all drives of the user, the latest first in each.
       responses:
         "200":
           description: Restore what is between `since` and `until`
@@ -1409,7 +1409,7 @@ paths:
         - name: folder
           in: query
           schema: {type: string}
-          description: The id of a folder; by default the person's drive
+          description: The id of a folder; by default the user's drive
         - {name: since, in: query, schema: {type: string}}
         - name: wait
           in: query
@@ -1643,7 +1643,7 @@ components:
         through: {$ref: "#/components/schemas/File"}
     LinkSettings:
       type: object
-      required: [id, label, created_by, created_at, ends_at, password, role, downloads, most_downloads]
+      required: [id, label, created_by, created_at, ends_at, password, role, downloads, max_downloads]
       properties:
         id: {type: string}
         label: {type: string, description: Only managers see it}
@@ -1654,8 +1654,8 @@ components:
         role: {$ref: "#/components/schemas/LinkRole"}
         downloads:
           type: integer
-          description: How many were counted. Only links with most_downloads count
-        most_downloads: {type: integer, nullable: true}
+          description: How many were counted. Only links with max_downloads count
+        max_downloads: {type: integer, nullable: true}
     Link:
       allOf:
         - {$ref: "#/components/schemas/LinkSettings"}
@@ -1667,7 +1667,7 @@ components:
               enum: [works, expired, used-up, deleted, maker-removed, maker-disabled, maker-lost-role]
               description: >-
                 A link works only while its maker is a manager of what it opens. Links into the drive of a
-                removed person go on as links of the heir
+                removed user go on as links of the heir
             detail: {type: string, nullable: true, description: Why the link doesn't work}
     LinkRole:
       type: string
@@ -1694,7 +1694,7 @@ components:
             required: [username, display_name, role]
             properties:
               username: {type: string}
-              display_name: {type: string, description: What the person wants to be called. May be empty}
+              display_name: {type: string, description: What the user wants to be called. May be empty}
               role: {$ref: "#/components/schemas/Role"}
     Upload:
       type: object
@@ -1751,7 +1751,7 @@ components:
         token: {type: string}
         path: {type: string, description: The address of the page that accepts it}
         lifetime_seconds: {type: integer}
-    Person:
+    User:
       type: object
       required: [username, display_name, email, administrator, disabled, created_at]
       properties:
@@ -1838,7 +1838,7 @@ components:
           type: string
           description: >-
             It begins with the name of the drive, or with the id of the topmost folder that the
-            person may see
+            user may see
         parent_id: {type: string, nullable: true}
         size: {$ref: "#/components/schemas/Size"}
         mime_type: {type: string}

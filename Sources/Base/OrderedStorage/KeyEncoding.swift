@@ -65,18 +65,18 @@ package struct KeyReader: Sendable {
 
     package mutating func read<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
-    ) throws(FormatFault) -> Number {
+    ) throws(FormatError) -> Number {
         let number = try self.reader.readBigEndian(type)
         return Number.isSigned ? number ^ Number.min : number
     }
 
     package mutating func readDescending<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
-    ) throws(FormatFault) -> Number {
+    ) throws(FormatError) -> Number {
         ~(try self.read(type))
     }
 
-    package mutating func readEscaped(field: String = "escaped") throws(FormatFault) -> [UInt8] {
+    package mutating func readEscaped(field: String = "escaped") throws(FormatError) -> [UInt8] {
         var bytes: [UInt8] = []
         while true {
             let byte = try self.reader.read(UInt8.self)
@@ -94,7 +94,7 @@ package struct KeyReader: Sendable {
     }
 
     /// Exactly `count` raw bytes.
-    package mutating func readRaw(_ count: Int) throws(FormatFault) -> [UInt8] {
+    package mutating func readRaw(_ count: Int) throws(FormatError) -> [UInt8] {
         Array(try self.reader.readRaw(count))
     }
 
@@ -102,5 +102,5 @@ package struct KeyReader: Sendable {
     package mutating func readRest() -> [UInt8] { Array(self.reader.readRest()) }
 
     /// To be called last: a key that has ended must have nothing behind it.
-    package func finish() throws(FormatFault) { try self.reader.finish() }
+    package func finish() throws(FormatError) { try self.reader.finish() }
 }

@@ -33,7 +33,7 @@ package final class MemoryStore: OrderedStore {
 
     package func write(
         _ batch: WriteBatch, _ durability: WriteDurability
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         try batch.check(durability, for: self.options)
         let isOpen = self.state.withLock { state in
             if state.isOpen { state.contents.apply(batch) }
@@ -42,18 +42,18 @@ package final class MemoryStore: OrderedStore {
         guard isOpen else { throw .usedAfterClose }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         return try self.contents()[family, key]
     }
 
     package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             return try self.get(family, key).map { .found($0) } ?? .absent
         } catch { return .unknown }
     }
 
-    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.get(family, key)
     }
 
@@ -62,17 +62,17 @@ package final class MemoryStore: OrderedStore {
     }
 
     package func snapshot() -> any OrderedSnapshot {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             return MemorySnapshot(self.options, .success(try self.contents()))
         } catch { return MemorySnapshot(self.options, .failure(error)) }
     }
 
-    package func flush() throws(StoreFault) { _ = try self.contents() }
+    package func flush() throws(StoreError) { _ = try self.contents() }
 
     /// What was deleted takes no space here.
-    package func reclaim() throws(StoreFault) {}
+    package func reclaim() throws(StoreError) {}
 
-    package func checkpoint(into directory: String) throws(StoreFault) {
+    package func checkpoint(into directory: String) throws(StoreError) {
         guard self.disk.create(directory, try self.contents()) else {
             throw .misuse("\(directory) exists already")
         }
@@ -92,7 +92,7 @@ package final class MemoryStore: OrderedStore {
         return true
     }
 
-    private func contents() throws(StoreFault) -> MemoryContents {
+    private func contents() throws(StoreError) -> MemoryContents {
         let contents = self.state.withLock { $0.isOpen ? $0.contents : nil }
         guard let contents else { throw .usedAfterClose }
         return contents
@@ -107,7 +107,7 @@ package final class MemoryStoreFactory: StoreFactory {
 
     package func open(
         _ directory: String, _ options: StoreOptions
-    ) throws(StoreFault) -> any OrderedStore {
+    ) throws(StoreError) -> any OrderedStore {
         try options.check()
         let contents =
             self.disk.load(directory) ?? MemoryContents(familyCount: options.families.count)
@@ -165,20 +165,20 @@ private final class MemoryDisk: Sendable {
 
 private final class MemorySnapshot: OrderedSnapshot {
     private let options: StoreOptions
-    private let contents: Result<MemoryContents, StoreFault>
+    private let contents: Result<MemoryContents, StoreError>
 
-    init(_ options: StoreOptions, _ contents: Result<MemoryContents, StoreFault>) {
+    init(_ options: StoreOptions, _ contents: Result<MemoryContents, StoreError>) {
         self.options = options
         self.contents = contents
     }
 
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         return try self.contents.get()[family, key]
     }
 
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             try self.options.check(family)
             let pairs = try self.contents.get().families[family.index]
             return MemoryCursor(.success(OrderedMap.Walk(over: pairs, in: range)))
@@ -187,11 +187,11 @@ private final class MemorySnapshot: OrderedSnapshot {
 }
 
 private final class MemoryCursor: OrderedCursor {
-    private var walk: Result<OrderedMap<[UInt8]>.Walk, StoreFault>
+    private var walk: Result<OrderedMap<[UInt8]>.Walk, StoreError>
 
-    init(_ walk: Result<OrderedMap<[UInt8]>.Walk, StoreFault>) { self.walk = walk }
+    init(_ walk: Result<OrderedMap<[UInt8]>.Walk, StoreError>) { self.walk = walk }
 
-    func next() throws(StoreFault) -> KeyValue? {
+    func next() throws(StoreError) -> KeyValue? {
         var walk = try self.walk.get()
         let pair = walk.next()
         self.walk = .success(walk)

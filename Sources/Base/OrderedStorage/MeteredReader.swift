@@ -1,6 +1,6 @@
 import Synchronization
 
-/// A reader that counts rows against a budget, and throws `StoreFault.aborted` once it is spent.
+/// A reader that counts rows against a budget, and throws `StoreError.aborted` once it is spent.
 ///
 /// A lookup and a step of a cursor each cost one row, whether they find anything or not. So the
 /// count depends on the data alone, never on time or on what is cached.
@@ -19,13 +19,13 @@ package final class MeteredReader: OrderedReader {
 
     /// Counts one row. Callers use this for rows that they read from a cache of their own.
     ///
-    /// - Throws: `StoreFault.aborted` if the budget is exceeded.
-    package func countRow() throws(StoreFault) {
+    /// - Throws: `StoreError.aborted` if the budget is exceeded.
+    package func countRow() throws(StoreError) {
         self.remainingRows -= 1
         if self.remainingRows < 0 { throw .aborted }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.countRow()
         return try self.base.get(family, key)
     }
@@ -43,7 +43,7 @@ package final class MeteredReader: OrderedReader {
             self.meter = meter
         }
 
-        func next() throws(StoreFault) -> KeyValue? {
+        func next() throws(StoreError) -> KeyValue? {
             try self.meter.countRow()
             return try self.base.next()
         }

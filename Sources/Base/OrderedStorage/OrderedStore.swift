@@ -13,29 +13,29 @@ package protocol OrderedStore: OrderedReader {
     ///
     /// A store opened as logged takes `.synced` and `.buffered`; one opened as unlogged takes
     /// `.unlogged`. After a fault from here the store's state on disk is unknown: the process ends.
-    func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreFault)
+    func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError)
 
     /// Reads without any chance of blocking: `.unknown` when the disk would have to be asked.
     func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup
 
     /// What a power cut now would leave for `key`, which may be older than what `get` returns.
-    func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]?
+    func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]?
 
     /// A frozen view. Release it by dropping it; a held view pins disk space. After `close` it is
     /// a view whose every read throws.
     func snapshot() -> any OrderedSnapshot
 
     /// Makes everything written so far durable, over all families at once.
-    func flush() throws(StoreFault)
+    func flush() throws(StoreError)
 
     /// Gives back the disk space of what was deleted and overwritten, as far as that is cheap: for
     /// a store whose content is small against what passed through it. Changes nothing else.
-    func reclaim() throws(StoreFault)
+    func reclaim() throws(StoreError)
 
     /// Writes a copy of the state as it is at this call, made durable first, into `directory`, which
     /// must not exist. The copy is durable when the call returns, but for its parts that a crash in
     /// mid-call leaves; it opens as a store of its own.
-    func checkpoint(into directory: String) throws(StoreFault)
+    func checkpoint(into directory: String) throws(StoreError)
 
     /// Ends use of the store; later calls throw. Every snapshot and cursor must have been dropped.
     func close()
@@ -46,7 +46,7 @@ package protocol OrderedStore: OrderedReader {
 }
 
 package protocol OrderedReader: AnyObject, Sendable {
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]?
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]?
 
     /// A cursor over `range`, before its first pair. It shows the pairs as they are at this call,
     /// whatever is written later. A fault, misuse too, is thrown by the cursor.
@@ -58,7 +58,7 @@ package protocol OrderedSnapshot: OrderedReader {}
 /// Moves through the pairs of a range in ascending byte order of the keys.
 package protocol OrderedCursor: AnyObject {
     /// The next pair, or nil at the end of the range. Bounded work, but it may read the disk.
-    func next() throws(StoreFault) -> KeyValue?
+    func next() throws(StoreError) -> KeyValue?
 
     /// Moves so that `next` returns the first pair of the range whose key is not below `key`.
     func seek(_ key: [UInt8])
@@ -166,7 +166,7 @@ package struct WriteBatch: Sendable, Equatable {
     }
 }
 
-package enum StoreFault: Error, Equatable, Sendable {
+package enum StoreError: Error, Equatable, Sendable {
     /// The device or the file system refused; what the store said.
     case device(String)
     /// The bytes on disk are not those that were written; what the store said.
@@ -197,5 +197,5 @@ package struct StoreOptions: Sendable, Equatable {
 /// Opens stores: RocksDB in a process, a simulated map in the simulator. Blocking.
 package protocol StoreFactory: Sendable {
     /// Opens the store in `directory`, making it when nothing is there.
-    func open(_ directory: String, _ options: StoreOptions) throws(StoreFault) -> any OrderedStore
+    func open(_ directory: String, _ options: StoreOptions) throws(StoreError) -> any OrderedStore
 }

@@ -38,7 +38,7 @@ package final class OverlayReader: OrderedReader {
         }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         switch self.pending(in: family, key) {
         case .found(let value): return value
         case .absent: return nil
@@ -132,7 +132,7 @@ private final class OverlayCursor: OrderedCursor {
         self.entry = self.entries.next()
     }
 
-    func next() throws(StoreFault) -> KeyValue? {
+    func next() throws(StoreError) -> KeyValue? {
         while true {
             if !self.isBaseAhead {
                 self.basePair = try self.visibleBasePair()
@@ -163,7 +163,7 @@ private final class OverlayCursor: OrderedCursor {
     }
 
     /// The next pair of the base that no pending range delete covers.
-    private func visibleBasePair() throws(StoreFault) -> KeyValue? {
+    private func visibleBasePair() throws(StoreError) -> KeyValue? {
         while let pair = try self.base.next() {
             guard let range = self.hidden.range(around: pair.key) else { return pair }
             guard let end = range.end else { return nil }

@@ -2,13 +2,13 @@
 
 extension StoreOptions {
     /// Refuses a family that the store was not opened with.
-    package func check(_ family: Family) throws(StoreFault) {
+    package func check(_ family: Family) throws(StoreError) {
         guard self.families.indices.contains(family.index), self.families[family.index] == family
         else { throw .misuse("the store has no family \(family.index) named \(family.name)") }
     }
 
     /// Refuses families that are not numbered by their positions, or that share a name.
-    package func check() throws(StoreFault) {
+    package func check() throws(StoreError) {
         for (position, family) in self.families.enumerated() where family.index != position {
             throw .misuse("family \(family.name) has index \(family.index) at \(position)")
         }
@@ -27,7 +27,7 @@ extension WriteBatch {
     /// Refuses a batch that a store opened with `options` must not take.
     package func check(
         _ durability: WriteDurability, for options: StoreOptions
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let isLogged = durability != .unlogged
         guard isLogged == options.isLogged else {
             throw .misuse("\(durability) write to a store opened with isLogged \(options.isLogged)")
@@ -64,6 +64,6 @@ extension KeyRange {
     }
 }
 
-extension StoreFault {
-    package static let usedAfterClose = StoreFault.misuse("the store was closed")
+extension StoreError {
+    package static let usedAfterClose = StoreError.misuse("the store was closed")
 }

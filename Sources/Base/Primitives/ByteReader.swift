@@ -1,5 +1,5 @@
 /// Why bytes could not be read as the format they were said to be. Never a trap: input is input.
-public enum FormatFault: Error, Equatable, Sendable {
+public enum FormatError: Error, Equatable, Sendable {
     /// The bytes end before the field at `offset` does.
     case truncated(offset: Int)
     /// The field at `offset` holds a value that the format does not allow.
@@ -39,21 +39,21 @@ public struct ByteReader: Sendable {
     @inlinable
     public mutating func read<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
-    ) throws(FormatFault) -> Number {
+    ) throws(FormatError) -> Number {
         Number(littleEndian: try self.load(type))
     }
 
     @inlinable
     public mutating func readBigEndian<Number: FixedWidthInteger>(
         _ type: Number.Type = Number.self
-    ) throws(FormatFault) -> Number {
+    ) throws(FormatError) -> Number {
         Number(bigEndian: try self.load(type))
     }
 
     @inlinable
     mutating func load<Number: FixedWidthInteger>(
         _ type: Number.Type
-    ) throws(FormatFault) -> Number {
+    ) throws(FormatError) -> Number {
         let size = MemoryLayout<Number>.size
         guard self.remaining >= size else { throw .truncated(offset: self.offset) }
         let start = self.position - self.bytes.startIndex
@@ -64,7 +64,7 @@ public struct ByteReader: Sendable {
     }
 
     @inlinable
-    public mutating func readBool(field: String = "flag") throws(FormatFault) -> Bool {
+    public mutating func readBool(field: String = "flag") throws(FormatError) -> Bool {
         let at = self.offset
         switch try self.read(UInt8.self) {
         case 0: return false
@@ -75,7 +75,7 @@ public struct ByteReader: Sendable {
 
     /// Exactly `count` bytes, without a length before them.
     @inlinable
-    public mutating func readRaw(_ count: Int) throws(FormatFault) -> ArraySlice<UInt8> {
+    public mutating func readRaw(_ count: Int) throws(FormatError) -> ArraySlice<UInt8> {
         guard count >= 0, self.remaining >= count else { throw .truncated(offset: self.offset) }
         defer { self.position += count }
         return self.bytes[self.position..<self.position + count]
@@ -91,7 +91,7 @@ public struct ByteReader: Sendable {
     @inlinable
     public mutating func readBytes(
         field: String = "bytes", limit: Int = .max
-    ) throws(FormatFault) -> ArraySlice<UInt8> {
+    ) throws(FormatError) -> ArraySlice<UInt8> {
         let count = Int(try self.read(UInt32.self))
         guard count <= limit else {
             throw .tooLarge(field: field, size: count, limit: limit)
@@ -102,7 +102,7 @@ public struct ByteReader: Sendable {
     /// UTF-8 behind its byte count; ill-formed UTF-8 is refused.
     public mutating func readString(
         field: String = "text", limit: Int = .max
-    ) throws(FormatFault) -> String {
+    ) throws(FormatError) -> String {
         let at = self.offset
         let utf8 = try self.readBytes(field: field, limit: limit)
         guard let text = String(validating: utf8, as: UTF8.self) else {
@@ -113,8 +113,8 @@ public struct ByteReader: Sendable {
 
     @inlinable
     public mutating func readOptional<Value>(
-        _ read: (inout ByteReader) throws(FormatFault) -> Value
-    ) throws(FormatFault) -> Value? {
+        _ read: (inout ByteReader) throws(FormatError) -> Value
+    ) throws(FormatError) -> Value? {
         try self.readBool(field: "presence") ? try read(&self) : nil
     }
 
@@ -123,8 +123,8 @@ public struct ByteReader: Sendable {
     @inlinable
     public mutating func readArray<Element>(
         field: String = "array", limit: Int = .max,
-        _ read: (inout ByteReader) throws(FormatFault) -> Element
-    ) throws(FormatFault) -> [Element] {
+        _ read: (inout ByteReader) throws(FormatError) -> Element
+    ) throws(FormatError) -> [Element] {
         let count = Int(try self.read(UInt32.self))
         guard count <= limit, count <= self.remaining else {
             throw .tooLarge(field: field, size: count, limit: min(limit, self.remaining))
@@ -136,7 +136,7 @@ public struct ByteReader: Sendable {
     }
 
     /// To be called last: a format that has ended must have nothing behind it.
-    public func finish() throws(FormatFault) {
+    public func finish() throws(FormatError) {
         if self.remaining > 0 { throw .trailing(count: self.remaining) }
     }
 }

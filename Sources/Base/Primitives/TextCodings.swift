@@ -131,7 +131,7 @@ public enum Base64 {
     }
 }
 
-/// Base 32 (RFC 4648 §6) without padding: what people can copy by hand, and apps for codes understand.
+/// Base 32 (RFC 4648 §6) without padding: what users can copy by hand, and apps for codes understand.
 public enum Base32 {
     private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZ234567".utf8)
 

@@ -8,7 +8,7 @@ package enum LogLevel: Int, Comparable, Sendable, CaseIterable {
     case info
     /// Something was wrong and was dealt with.
     case warning
-    /// Something is wrong and needs a person.
+    /// Something is wrong and needs a user.
     case error
 
     package static func < (a: Self, b: Self) -> Bool { a.rawValue < b.rawValue }

@@ -5,7 +5,7 @@ import Synchronization
 /// so that many nodes in one process do not count into each other's metrics.
 ///
 /// Asking twice for one name and labels gives the same metric. A name has one kind and one help
-/// text; labels are for few and known values (a node, a group, a verb), never for keys or people.
+/// text; labels are for few and known values (a node, a group, a verb), never for keys or users.
 package struct MetricsRegistry: Sendable {
     /// At most so many series; asking for one more is a mistake in the choice of labels.
     package static let seriesLimit = 20_000

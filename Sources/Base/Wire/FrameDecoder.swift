@@ -19,7 +19,7 @@ package struct FrameDecoder: Sendable {
     /// What of `buffer` was read and not yet taken.
     private var unread = 0..<0
     private var large: LargeFrame?
-    private var fault: FormatFault?
+    private var error: FormatError?
 
     private struct LargeFrame: Sendable {
         var header: FrameHeader
@@ -31,20 +31,20 @@ package struct FrameDecoder: Sendable {
 
     /// Calls `read` once with room for at least one byte, and passes on what it returns: how many
     /// bytes it has put there, 0 at the stream's end, nil when nothing has arrived.
-    package mutating func fill<Fault: Error>(
-        _ read: (UnsafeMutableRawBufferPointer) throws(Fault) -> Int?
-    ) throws(Fault) -> Int? {
+    package mutating func fill<Failure: Error>(
+        _ read: (UnsafeMutableRawBufferPointer) throws(Failure) -> Int?
+    ) throws(Failure) -> Int? {
         if self.large != nil {
-            return try self.fillLarge { payload, filled throws(Fault) in
+            return try self.fillLarge { payload, filled throws(Failure) in
                 try read(UnsafeMutableRawBufferPointer(rebasing: payload[filled...]))
             }
         }
         if self.buffer.isEmpty { self.buffer = [UInt8](repeating: 0, count: Self.bufferSizeBytes) }
         self.makeRoom()
         let end = self.unread.upperBound
-        let result: Result<Int?, Fault> = self.buffer.withUnsafeMutableBytes { space in
+        let result: Result<Int?, Failure> = self.buffer.withUnsafeMutableBytes { space in
             let room = UnsafeMutableRawBufferPointer(rebasing: space[end...])
-            do throws(Fault) { return .success(try read(room)) } catch { return .failure(error) }
+            do throws(Failure) { return .success(try read(room)) } catch { return .failure(error) }
         }
         let count = try result.get()
         if let count {
@@ -59,22 +59,22 @@ package struct FrameDecoder: Sendable {
 
     /// Calls `read` once with the whole place of the payload and how much of it is there, and passes on
     /// how many bytes it has added; nil when nothing has arrived.
-    package mutating func fillSealed<Fault: Error>(
-        _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Fault) -> Int?
-    ) throws(Fault) -> Int? {
+    package mutating func fillSealed<Failure: Error>(
+        _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Failure) -> Int?
+    ) throws(Failure) -> Int? {
         invariant(self.awaitsSealed, "a header has announced the payload")
         return try self.fillLarge(read)
     }
 
-    private mutating func fillLarge<Fault: Error>(
-        _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Fault) -> Int?
-    ) throws(Fault) -> Int? {
+    private mutating func fillLarge<Failure: Error>(
+        _ read: (UnsafeMutableRawBufferPointer, _ filled: Int) throws(Failure) -> Int?
+    ) throws(Failure) -> Int? {
         // Taken out and put back, so that the payload has one owner while it is written to.
         guard var frame = self.large.take() else { return nil }
         defer { self.large = frame }
         let filled = frame.filled
-        let result: Result<Int?, Fault> = frame.payload.withUnsafeMutableBytes { space in
-            do throws(Fault) { return .success(try read(space, filled)) } catch {
+        let result: Result<Int?, Failure> = frame.payload.withUnsafeMutableBytes { space in
+            do throws(Failure) { return .success(try read(space, filled)) } catch {
                 return .failure(error)
             }
         }
@@ -103,28 +103,28 @@ package struct FrameDecoder: Sendable {
     }
 
     /// The next frame that has arrived whole; nil when more bytes are needed.
-    package mutating func next() throws(FormatFault) -> Frame? {
-        if let fault = self.fault { throw fault }
-        do throws(FormatFault) {
+    package mutating func next() throws(FormatError) -> Frame? {
+        if let failure = self.error { throw failure }
+        do throws(FormatError) {
             if self.large != nil { return try self.nextLarge() }
             return try self.nextBuffered()
         } catch {
-            self.fault = error
+            self.error = error
             throw error
         }
     }
 
-    private mutating func nextLarge() throws(FormatFault) -> Frame? {
+    private mutating func nextLarge() throws(FormatError) -> Frame? {
         guard let frame = self.large, frame.filled == frame.payload.count else { return nil }
         self.large = nil
         return try self.checked(frame.header, frame.payload)
     }
 
-    private mutating func nextBuffered() throws(FormatFault) -> Frame? {
+    private mutating func nextBuffered() throws(FormatError) -> Frame? {
         guard self.unread.count >= FrameHeader.sizeBytes else { return nil }
         let start = self.unread.lowerBound
-        let parsed: Result<FrameHeader, FormatFault> = self.buffer.withUnsafeBytes { bytes in
-            do throws(FormatFault) {
+        let parsed: Result<FrameHeader, FormatError> = self.buffer.withUnsafeBytes { bytes in
+            do throws(FormatError) {
                 return .success(
                     try FrameHeader(reading: UnsafeRawBufferPointer(rebasing: bytes[start...])))
             } catch { return .failure(error) }
@@ -164,7 +164,7 @@ package struct FrameDecoder: Sendable {
 
     private func checked(
         _ header: FrameHeader, _ payload: [UInt8]
-    ) throws(FormatFault) -> Frame {
+    ) throws(FormatError) -> Frame {
         if let recorded = header.payloadChecksum {
             let computed = CRC32C.of(payload)
             guard computed == recorded else {

@@ -135,7 +135,7 @@ package struct FrameHeader: Equatable, Sendable {
     /// Reads the header that `bytes` begins with.
     ///
     /// - Precondition: there are at least 28 bytes.
-    init(reading bytes: UnsafeRawBufferPointer) throws(FormatFault) {
+    init(reading bytes: UnsafeRawBufferPointer) throws(FormatError) {
         func load<Number: FixedWidthInteger>(_ offset: Int, _: Number.Type) -> Number {
             Number(littleEndian: bytes.loadUnaligned(fromByteOffset: offset, as: Number.self))
         }

@@ -5,7 +5,7 @@ import Primitives
 /// Formats begin with whatever tells their cases and versions apart; raw values are for ever.
 package protocol WireMessage: Sendable {
     func encode(into writer: inout ByteWriter)
-    init(from reader: inout ByteReader) throws(FormatFault)
+    init(from reader: inout ByteReader) throws(FormatError)
 }
 
 extension WireMessage {
@@ -17,12 +17,12 @@ extension WireMessage {
     }
 
     /// Reads a message that fills `bytes` exactly.
-    package init(decoding bytes: [UInt8]) throws(FormatFault) {
+    package init(decoding bytes: [UInt8]) throws(FormatError) {
         try self.init(decoding: bytes[...])
     }
 
     /// Reads a message that fills `bytes` exactly.
-    package init(decoding bytes: ArraySlice<UInt8>) throws(FormatFault) {
+    package init(decoding bytes: ArraySlice<UInt8>) throws(FormatError) {
         var reader = ByteReader(bytes)
         try self.init(from: &reader)
         try reader.finish()

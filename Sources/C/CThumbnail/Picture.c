@@ -1,5 +1,5 @@
 #define _GNU_SOURCE
-#include "CPicture.h"
+#include "CThumbnail.h"
 #include "Orientation.h"
 #include "Sandbox.h"
 #include <dlfcn.h>
@@ -162,4 +162,4 @@ static enum status make_picture(void) {
     return UNREADABLE;
 }
 
-_Noreturn void holdfast_picture_process(void) { _exit(make_picture()); }
+_Noreturn void holdfast_thumbnail_process(void) { _exit(make_picture()); }

@@ -44,13 +44,13 @@ package final class FileClient: Sendable {
         self.slots = TransferSlots(count: options.jobs)
     }
 
-    /// As whom the client acts; nil for a person's session.
+    /// As whom the client acts; nil for a user's session.
     package var accessKey: String? {
         if case .accessKey(let key, _) = self.options.credentials { key } else { nil }
     }
 
     /// The same path, and how edges reach it.
-    package func located(_ path: RemotePath) async throws(FileClientFault) -> RemotePath {
+    package func located(_ path: RemotePath) async throws(FileClientError) -> RemotePath {
         guard let drives, path.home == .bucket, !path.bucket.isEmpty else { return path }
         let names: [String]
         if let known = self.driveNames.withLock({ $0 }) {
@@ -78,18 +78,18 @@ package final class FileClient: Sendable {
     /// fault that would affect all objects.
     ///
     /// - Parameters:
-    ///   - folderFault: thrown if the folder has objects.
+    ///   - folderError: thrown if the folder has objects.
     ///   - choose: gets a page of objects, and returns those that need the work.
     func forEachObject(
         at path: RemotePath, _ filter: PathFilter, _ progress: TransferProgress,
-        report: @escaping @Sendable (TransferEvent) -> Void, folderFault: FileClientFault? = nil,
+        report: @escaping @Sendable (TransferEvent) -> Void, folderError: FileClientError? = nil,
         needsHashes: Bool = false,
         choosing choose: @Sendable ([ListedObject]) async -> [ListedObject] = { $0 },
-        _ work: @escaping @Sendable (ListedObject) async throws(FileClientFault) -> Void
-    ) async throws(FileClientFault) {
+        _ work: @escaping @Sendable (ListedObject) async throws(FileClientError) -> Void
+    ) async throws(FileClientError) {
         let stop = TransferStop()
         let transfer: @Sendable (ListedObject) async -> Void = { object in
-            do throws(FileClientFault) { try await work(object) } catch {
+            do throws(FileClientError) { try await work(object) } catch {
                 progress.failed(bytes: object.sizeBytes)
                 if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
             }
@@ -107,7 +107,7 @@ package final class FileClient: Sendable {
             let page = try await self.objects.list(
                 path.with(key: path.folderPrefix), after: token, needsHashes: needsHashes)
             token = page.next
-            if !page.objects.isEmpty, let folderFault { throw folderFault }
+            if !page.objects.isEmpty, let folderError { throw folderError }
             foundAny = foundAny || !page.objects.isEmpty
             let wanted = page.objects.filter {
                 filter.wants(CopyPlan.filteredName(of: $0.key, below: path))
@@ -115,7 +115,7 @@ package final class FileClient: Sendable {
             progress.found(files: wanted.count, bytes: wanted.reduce(0) { $0 + $1.sizeBytes })
             if token == nil { progress.foundAll() }
             await self.inParallel(await choose(wanted), until: stop, transfer)
-            if let fault = stop.fault { throw fault }
+            if let failure = stop.error { throw failure }
         } while token != nil
         // An empty bucket has nothing to transfer; a misspelt name is an error.
         if !foundAny, !path.isBucket { throw .nothingThere(path) }
@@ -129,7 +129,7 @@ package final class FileClient: Sendable {
         await withTaskGroup(of: Void.self) { group in
             for (index, item) in items.enumerated() {
                 if index >= self.options.jobs { await group.next() }
-                if stop.fault != nil { break }
+                if stop.error != nil { break }
                 group.addTask { await work(item) }
             }
         }

@@ -24,12 +24,12 @@ package struct FileClientOptions: Sendable {
     package var askForSecret: @Sendable (_ prompt: String) async -> String? = { _ in nil }
 
     package static let jobsRange = 1...64
-    package static let mostEdges = 64
+    package static let maxEdges = 64
 
     /// What proves to an edge who sends a request.
     package enum Credentials: Sendable {
         case accessKey(String, secret: Redacted<String>)
-        /// The token of a person's session.
+        /// The token of a user's session.
         case session(Redacted<String>)
         /// Before signing in.
         case none
@@ -56,17 +56,17 @@ enum TransferBounds {
     /// For a response, without the time for the request's body.
     static let answerTimeout: Duration = .seconds(60)
     /// A slower transfer is given up. Deadlines grow with a body by this rate.
-    static let leastBytesPerSecond = 4096
+    static let minBytesPerSecond = 4096
     /// For a whole listing page, an error or a link.
     static let smallAnswerBytes = 8 << 20
     /// Keys asked for in one page of a listing.
     static let pageKeys = 1000
     /// How often an object's bytes may arrive with another checksum before the object counts as
     /// damaged.
-    static let mostCorruptedAnswers = 2
+    static let maxCorruptedAnswers = 2
 
     static func deadline(from now: Instant, bodyBytes: UInt64) -> Instant {
-        let seconds = bodyBytes / UInt64(Self.leastBytesPerSecond)
+        let seconds = bodyBytes / UInt64(Self.minBytesPerSecond)
         return now + Self.answerTimeout + .seconds(Int64(clamping: seconds))
     }
 }

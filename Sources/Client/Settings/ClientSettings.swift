@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Telemetry
 
-/// What the commands of a person's machine are told, checked once.
+/// What the commands of a user's machine are told, checked once.
 ///
 /// The secret comes from the environment, from the settings file, or from a file of its own, never
 /// from the command line, where every user of the machine could read it.
@@ -19,7 +19,7 @@ package struct ClientSettings: Sendable {
     ]
     /// What may stand in a settings file.
     package static let fileNames = [
-        "edges", "key", "secret", "secret-file", "token", "person", "ca", "admin", "jobs",
+        "edges", "key", "secret", "secret-file", "token", "user", "ca", "admin", "jobs",
         "part-mib",
     ]
 
@@ -29,7 +29,7 @@ package struct ClientSettings: Sendable {
     /// Reads files through `files`, which may block.
     package init(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsFault) {
+    ) throws(SettingsError) {
         let sources = try Self.sources(options, variables: variables, files: files)
         var checked = FileClientOptions(
             edges: try Self.edges(sources), try Self.credentials(sources, files))
@@ -41,7 +41,7 @@ package struct ClientSettings: Sendable {
         }
         checked.stateDirectory = Self.stateDirectory(variables)
         self.options = checked
-        self.authorities = try sources.find("ca").map { found throws(SettingsFault) in
+        self.authorities = try sources.find("ca").map { found throws(SettingsError) in
             String(decoding: try Self.contents(found, files), as: UTF8.self)
         }
     }
@@ -49,7 +49,7 @@ package struct ClientSettings: Sendable {
     /// An access key, or the session that `holdfast login` has left if there is none.
     private static func credentials(
         _ sources: SettingSources, _ files: any FileSystem
-    ) throws(SettingsFault) -> FileClientOptions.Credentials {
+    ) throws(SettingsError) -> FileClientOptions.Credentials {
         if sources.find("key") == nil, let token = sources.find("token") {
             return .session(Redacted(token.value))
         }
@@ -60,7 +60,7 @@ package struct ClientSettings: Sendable {
         return .accessKey(key, secret: try Self.secret(sources, files))
     }
 
-    /// The settings file that `holdfast login` writes (XDG Base Directory Specification). Nil for a person
+    /// The settings file that `holdfast login` writes (XDG Base Directory Specification). Nil for a user
     /// without a home.
     package static func sessionFile(_ variables: [String: String]) -> String? {
         if let folder = variables["XDG_CONFIG_HOME"], folder.hasBytePrefix("/") {
@@ -76,7 +76,7 @@ package struct ClientSettings: Sendable {
             PartPlan.partBytesRange.upperBound >> 20)
 
     /// Where programs keep what should outlive them but matters to nobody else (XDG Base Directory
-    /// Specification); nil for a person without a home.
+    /// Specification); nil for a user without a home.
     package static func stateDirectory(_ variables: [String: String]) -> String? {
         // A relative path is to be ignored, says the specification.
         if let state = variables["XDG_STATE_HOME"], state.hasBytePrefix("/") {
@@ -89,7 +89,7 @@ package struct ClientSettings: Sendable {
     /// The admin ports of the nodes, for `status`, which needs no key.
     package static func adminAddresses(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsFault) -> [SocketAddress] {
+    ) throws(SettingsError) -> [SocketAddress] {
         let sources = try Self.sources(options, variables: variables, files: files)
         let found = try sources.require("admin")
         var addresses: [SocketAddress] = []
@@ -104,7 +104,7 @@ package struct ClientSettings: Sendable {
 
     private static func sources(
         _ options: ParsedOptions, variables: [String: String], files: any FileSystem
-    ) throws(SettingsFault) -> SettingSources {
+    ) throws(SettingsError) -> SettingSources {
         let withoutFile = SettingSources(options: options, variables: variables)
         let found: SettingSources.Found
         if let config = withoutFile.find("config") {
@@ -117,7 +117,7 @@ package struct ClientSettings: Sendable {
             return withoutFile
         }
         let bytes = try Self.contents(found, files)
-        do throws(SettingsFile.Fault) {
+        do throws(SettingsFile.Failure) {
             let file = try SettingsFile(bytes, path: found.value, known: Self.fileNames)
             return SettingSources(options: options, variables: variables, file: file)
         } catch {
@@ -126,10 +126,10 @@ package struct ClientSettings: Sendable {
     }
 
     private static func isThere(_ path: String, _ files: any FileSystem) -> Bool {
-        do throws(FileFault) { return try files.status(path) != nil } catch { return false }
+        do throws(FileError) { return try files.status(path) != nil } catch { return false }
     }
 
-    private static func edges(_ sources: SettingSources) throws(SettingsFault) -> [EdgeAddress] {
+    private static func edges(_ sources: SettingSources) throws(SettingsError) -> [EdgeAddress] {
         let found = try sources.require("edges")
         var edges: [EdgeAddress] = []
         for item in SettingSources.list(found.value) {
@@ -140,17 +140,17 @@ package struct ClientSettings: Sendable {
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
-        guard edges.count <= FileClientOptions.mostEdges else {
+        guard edges.count <= FileClientOptions.maxEdges else {
             throw .malformed(
                 found.origin, value: "a list of \(edges.count)",
-                wanted: "a list of at most \(FileClientOptions.mostEdges) edges")
+                wanted: "a list of at most \(FileClientOptions.maxEdges) edges")
         }
         return edges
     }
 
     private static func secret(
         _ sources: SettingSources, _ files: any FileSystem
-    ) throws(SettingsFault) -> Redacted<String> {
+    ) throws(SettingsError) -> Redacted<String> {
         let secret = sources.find("secret")
         if let file = sources.find("secret-file"), file.strength >= secret?.strength ?? .file {
             let text = String(decoding: try Self.contents(file, files), as: UTF8.self)
@@ -169,8 +169,8 @@ package struct ClientSettings: Sendable {
 
     private static func contents(
         _ found: SettingSources.Found, _ files: any FileSystem
-    ) throws(SettingsFault) -> [UInt8] {
-        do throws(FileFault) {
+    ) throws(SettingsError) -> [UInt8] {
+        do throws(FileError) {
             return try files.contents(of: found.value, limit: Self.sideFileLimitBytes)
         } catch {
             throw .unreadable(found.origin, path: found.value)

@@ -46,7 +46,7 @@ package struct OptionParser: Sendable {
 
     /// Reads the words behind the command's name. `--` makes operands of all that follows.
     /// `--help` and `-h` anywhere before it throw `.helpWanted`.
-    package func parse(_ words: [String]) throws(OptionFault) -> ParsedOptions {
+    package func parse(_ words: [String]) throws(OptionError) -> ParsedOptions {
         var parsed = ParsedOptions(declared: self.kinds)
         var rest = words[...]
         while let word = rest.popFirst() {
@@ -68,7 +68,7 @@ package struct OptionParser: Sendable {
 
     private func take(
         _ word: Substring, _ rest: inout ArraySlice<String>, into parsed: inout ParsedOptions
-    ) throws(OptionFault) {
+    ) throws(OptionError) {
         let parts = word.splitBytes(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let name = String(parts[0])
         guard let kind = self.kinds[name] else {
@@ -92,7 +92,7 @@ package struct OptionParser: Sendable {
         }
     }
 
-    private func checkCount(of operands: [String]) throws(OptionFault) {
+    private func checkCount(of operands: [String]) throws(OptionError) {
         if operands.count < self.operandCounts.lowerBound {
             throw .missingOperand(self.operandName)
         }
@@ -156,7 +156,7 @@ package struct ParsedOptions: Sendable {
 }
 
 /// Why a command line cannot be understood.
-package enum OptionFault: Error, Equatable, Sendable {
+package enum OptionError: Error, Equatable, Sendable {
     /// Not a mistake: the text of `--help` is wanted.
     case helpWanted
     case unknown(String, nearest: String?)
@@ -167,7 +167,7 @@ package enum OptionFault: Error, Equatable, Sendable {
     case unexpectedOperand(String)
 }
 
-extension OptionFault: CustomStringConvertible {
+extension OptionError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .helpWanted: "help is wanted"

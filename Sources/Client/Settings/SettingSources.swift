@@ -47,7 +47,7 @@ package struct SettingSources: Sendable {
         return nil
     }
 
-    package func require(_ name: String) throws(SettingsFault) -> Found {
+    package func require(_ name: String) throws(SettingsError) -> Found {
         guard let found = self.find(name) else {
             throw .missing(
                 name, option: self.options.declares(name), variable: Self.variable(for: name))
@@ -58,7 +58,7 @@ package struct SettingSources: Sendable {
     /// A whole number within bounds; nil when no source has it.
     package func number(
         _ name: String, in range: ClosedRange<Int>
-    ) throws(SettingsFault) -> Int? {
+    ) throws(SettingsError) -> Int? {
         guard let found = self.find(name) else { return nil }
         guard let number = Int(found.value), range.contains(number) else {
             throw .notANumber(found.origin, value: found.value, range: range)
@@ -67,7 +67,7 @@ package struct SettingSources: Sendable {
     }
 
     /// `on` or `off`; nil when no source has it.
-    package func isOn(_ name: String) throws(SettingsFault) -> Bool? {
+    package func isOn(_ name: String) throws(SettingsError) -> Bool? {
         guard let found = self.find(name) else { return nil }
         switch found.value {
         case "on": return true
@@ -80,7 +80,7 @@ package struct SettingSources: Sendable {
     /// A span of time such as `90s`, `15m`, `1h`, `7d`; nil when no source has it.
     package func seconds(
         _ name: String, in range: ClosedRange<Int64>
-    ) throws(SettingsFault) -> Int64? {
+    ) throws(SettingsError) -> Int64? {
         guard let found = self.find(name) else { return nil }
         guard let seconds = Self.seconds(found.value) else {
             throw .notASpan(found.origin, value: found.value)
@@ -114,7 +114,7 @@ package struct SettingSources: Sendable {
 }
 
 /// Why settings cannot be used. Never carries a secret.
-package enum SettingsFault: Error, Equatable, Sendable {
+package enum SettingsError: Error, Equatable, Sendable {
     case missing(String, option: Bool, variable: String)
     case notANumber(String, value: String, range: ClosedRange<Int>)
     case notASpan(String, value: String)
@@ -123,10 +123,10 @@ package enum SettingsFault: Error, Equatable, Sendable {
     case malformed(String, value: String, wanted: String)
     /// A file that a setting names cannot be read.
     case unreadable(String, path: String)
-    case file(SettingsFile.Fault, path: String)
+    case file(SettingsFile.Failure, path: String)
 }
 
-extension SettingsFault: CustomStringConvertible {
+extension SettingsError: CustomStringConvertible {
     package var description: String {
         switch self {
         case .missing(let name, let option, let variable):
@@ -142,7 +142,7 @@ extension SettingsFault: CustomStringConvertible {
         case .malformed(let origin, let value, let wanted):
             "\(origin): \(value) is not \(wanted)"
         case .unreadable(let origin, let path): "\(origin): \(path) cannot be read"
-        case .file(let fault, let path): "\(path): \(fault)"
+        case .file(let error, let path): "\(path): \(error)"
         }
     }
 }

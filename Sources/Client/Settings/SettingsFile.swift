@@ -2,7 +2,7 @@ import Primitives
 
 /// A file of settings: `name = value` lines, empty lines, and comments that begin with `#`.
 package struct SettingsFile: Equatable, Sendable {
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case notText
         case malformed(line: Int)
         case repeated(String, line: Int)
@@ -19,7 +19,7 @@ package struct SettingsFile: Equatable, Sendable {
     /// - Parameters:
     ///   - path: for messages.
     ///   - known: the names that may stand in the file.
-    package init(_ bytes: [UInt8], path: String, known: [String]) throws(Fault) {
+    package init(_ bytes: [UInt8], path: String, known: [String]) throws(Failure) {
         guard let text = String(validating: bytes, as: UTF8.self) else { throw .notText }
         var values: [String: String] = [:]
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -50,7 +50,7 @@ package struct SettingsFile: Equatable, Sendable {
     }
 }
 
-extension SettingsFile.Fault: CustomStringConvertible {
+extension SettingsFile.Failure: CustomStringConvertible {
     package var description: String {
         switch self {
         case .notText: "is not UTF-8 text"

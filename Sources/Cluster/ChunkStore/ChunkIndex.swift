@@ -92,36 +92,36 @@ struct ChunkIndex: Sendable {
 
     let store: any OrderedStore
 
-    func place(of name: ChunkName) throws(StoreFault) -> Place? {
+    func place(of name: ChunkName) throws(StoreError) -> Place? {
         try self.store.get(Self.chunks, Self.key(name)).map(Self.place(from:))
     }
 
     /// Every record below this position is in the index.
-    func watermark() throws(StoreFault) -> Position {
+    func watermark() throws(StoreError) -> Position {
         guard let value = try self.store.get(Self.facts, Self.watermarkKey) else {
             return .start
         }
-        return try Self.reading("watermark", value) { reader throws(FormatFault) in
+        return try Self.reading("watermark", value) { reader throws(FormatError) in
             Position(segment: try reader.read(), offset: try reader.read())
         }
     }
 
-    func totals() throws(StoreFault) -> Totals {
+    func totals() throws(StoreError) -> Totals {
         guard let value = try self.store.get(Self.facts, Self.totalsKey) else { return Totals() }
-        return try Self.reading("totals", value) { reader throws(FormatFault) in
+        return try Self.reading("totals", value) { reader throws(FormatError) in
             Totals(chunks: try reader.read(), sealedBytes: try reader.read())
         }
     }
 
-    func usage(of segment: UInt64) throws(StoreFault) -> SegmentUsage? {
+    func usage(of segment: UInt64) throws(StoreError) -> SegmentUsage? {
         let key = Self.key(segment)
-        return try self.store.get(Self.segments, key).map { value throws(StoreFault) in
+        return try self.store.get(Self.segments, key).map { value throws(StoreError) in
             try Self.usage(key, value)
         }
     }
 
     /// Of all segments with records, in the order of their numbers.
-    func usages() throws(StoreFault) -> [SegmentUsage] {
+    func usages() throws(StoreError) -> [SegmentUsage] {
         var usages: [SegmentUsage] = []
         let cursor = self.store.scan(Self.segments, .all)
         while let row = try cursor.next() { usages.append(try Self.usage(row.key, row.value)) }
@@ -131,7 +131,7 @@ struct ChunkIndex: Sendable {
     /// At most `limit` chunks behind a name, in the order of names.
     func places(
         behind name: ChunkName?, limit: Int
-    ) throws(StoreFault) -> [(name: ChunkName, place: Place)] {
+    ) throws(StoreError) -> [(name: ChunkName, place: Place)] {
         let start = name.map { Self.key($0) + [0] } ?? []
         let cursor = self.store.scan(Self.chunks, KeyRange(start: start, end: nil))
         var places: [(ChunkName, Place)] = []
@@ -142,7 +142,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// At most `limit` records that are void, from the first at or behind a name.
-    func remains(from name: ChunkName? = nil, limit: Int) throws(StoreFault) -> [Remains] {
+    func remains(from name: ChunkName? = nil, limit: Int) throws(StoreError) -> [Remains] {
         let start = name.map(Self.key) ?? []
         let cursor = self.store.scan(Self.remains, KeyRange(start: start, end: nil))
         var remains: [Remains] = []
@@ -152,13 +152,13 @@ struct ChunkIndex: Sendable {
         return remains
     }
 
-    func hasRemains(of name: ChunkName, at position: Position) throws(StoreFault) -> Bool {
+    func hasRemains(of name: ChunkName, at position: Position) throws(StoreError) -> Bool {
         let remains = Remains(name: name, position: position, recordBytes: 0)
         return try self.store.get(Self.remains, Self.key(remains)) != nil
     }
 
     /// Whether a void record of the chunk stands in a segment other than this one.
-    func hasRemains(of name: ChunkName, besides segment: UInt64) throws(StoreFault) -> Bool {
+    func hasRemains(of name: ChunkName, besides segment: UInt64) throws(StoreError) -> Bool {
         let cursor = self.store.scan(Self.remains, KeyRange(prefix: Self.key(name)))
         while let row = try cursor.next() {
             if try Self.remains(row.key, row.value).position.segment != segment { return true }
@@ -167,8 +167,8 @@ struct ChunkIndex: Sendable {
     }
 
     /// Makes the rows durable. False when the disk is full, so that it has to wait.
-    func flush() throws(StoreFault) -> Bool {
-        do throws(StoreFault) { try self.store.flush() } catch {
+    func flush() throws(StoreError) -> Bool {
+        do throws(StoreError) { try self.store.flush() } catch {
             guard case .full = error else { throw error }
             return false
         }
@@ -176,7 +176,7 @@ struct ChunkIndex: Sendable {
     }
 
     /// Forgets everything.
-    func removeAll() throws(StoreFault) {
+    func removeAll() throws(StoreError) {
         var batch = WriteBatch()
         for family in Self.options.families { batch.delete(family, in: KeyRange.all) }
         try self.store.write(batch, .unlogged)
@@ -265,15 +265,15 @@ extension ChunkIndex {
         return writer.bytes
     }
 
-    private static func name(_ key: [UInt8]) throws(StoreFault) -> ChunkName {
-        try Self.reading("name", key, version: nil) { reader throws(FormatFault) in
+    private static func name(_ key: [UInt8]) throws(StoreError) -> ChunkName {
+        try Self.reading("name", key, version: nil) { reader throws(FormatError) in
             ChunkName(
                 incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian())
         }
     }
 
-    private static func place(from value: [UInt8]) throws(StoreFault) -> Place {
-        try Self.reading("place", value) { reader throws(FormatFault) in
+    private static func place(from value: [UInt8]) throws(StoreError) -> Place {
+        try Self.reading("place", value) { reader throws(FormatError) in
             Place(
                 segment: try reader.read(), offset: try reader.read(),
                 sealedBytes: try reader.read(), frameCount: try reader.read(),
@@ -282,11 +282,11 @@ extension ChunkIndex {
         }
     }
 
-    private static func usage(_ key: [UInt8], _ value: [UInt8]) throws(StoreFault) -> SegmentUsage {
+    private static func usage(_ key: [UInt8], _ value: [UInt8]) throws(StoreError) -> SegmentUsage {
         let segment = try Self.reading("segment", key, version: nil) {
-            reader throws(FormatFault) -> UInt64 in try reader.readBigEndian()
+            reader throws(FormatError) -> UInt64 in try reader.readBigEndian()
         }
-        return try Self.reading("usage", value) { reader throws(FormatFault) in
+        return try Self.reading("usage", value) { reader throws(FormatError) in
             SegmentUsage(
                 segment: segment, endBytes: try reader.read(), liveBytes: try reader.read(),
                 deadBytes: try reader.read(), tombstones: try reader.read(),
@@ -294,11 +294,11 @@ extension ChunkIndex {
         }
     }
 
-    private static func remains(_ key: [UInt8], _ value: [UInt8]) throws(StoreFault) -> Remains {
+    private static func remains(_ key: [UInt8], _ value: [UInt8]) throws(StoreError) -> Remains {
         let recordBytes = try Self.reading("remains", value) {
-            reader throws(FormatFault) -> UInt32 in try reader.read()
+            reader throws(FormatError) -> UInt32 in try reader.read()
         }
-        return try Self.reading("remains", key, version: nil) { reader throws(FormatFault) in
+        return try Self.reading("remains", key, version: nil) { reader throws(FormatError) in
             Remains(
                 name: ChunkName(
                     incarnation: try reader.readBigEndian(), counter: try reader.readBigEndian()),
@@ -311,9 +311,9 @@ extension ChunkIndex {
     /// - Parameter version: that the bytes begin with; nil for keys, which have none.
     private static func reading<Value>(
         _ what: String, _ value: [UInt8], version: UInt8? = 1,
-        _ read: (inout ByteReader) throws(FormatFault) -> Value
-    ) throws(StoreFault) -> Value {
-        do throws(FormatFault) {
+        _ read: (inout ByteReader) throws(FormatError) -> Value
+    ) throws(StoreError) -> Value {
+        do throws(FormatError) {
             var reader = ByteReader(value)
             if let version {
                 let found: UInt8 = try reader.read()

@@ -25,14 +25,14 @@ package enum ChunkCheck: Equatable, Sendable {
 
 extension ChunkStore {
     /// How often a read looks the chunk up again, because its record was moved or deleted meanwhile.
-    private static let mostLookups = 4
+    private static let maxLookups = 4
 
     /// Reads a run of a chunk's sealed frames, each checked by its checksum at rest.
     package nonisolated func read(
         _ request: ReadChunkRequest
     ) async -> (ReadChunkAnswer, [UInt8]) {
         let (answer, frames) = await self.look(request.name) {
-            reader, place throws(SegmentReader.Fault) -> (ReadChunkAnswer, [UInt8]) in
+            reader, place throws(SegmentReader.Failure) -> (ReadChunkAnswer, [UInt8]) in
             guard request.frames.upperBound <= Int(place.frameCount) else {
                 return (.device("the chunk has \(place.frameCount) frames"), [])
             }
@@ -42,8 +42,8 @@ extension ChunkStore {
         } isBad: {
             guard case .found(_, let lengths) = $0.0 else { return false }
             return lengths.contains(0)
-        } onFault: { fault in
-            switch fault {
+        } onError: { error in
+            switch error {
             case .none: (.missing, [])
             case .unreadable(let place):
                 (
@@ -68,14 +68,14 @@ extension ChunkStore {
     /// proves nothing.
     package nonisolated func check(_ name: ChunkName) async -> ChunkCheck {
         await self.look(name, fromDevice: true) {
-            reader, place throws(SegmentReader.Fault) -> ChunkCheck in
+            reader, place throws(SegmentReader.Failure) -> ChunkCheck in
             let frames = try reader.frames(0..<Int(place.frameCount), of: name, at: place)
             let bad = frames.lengths.indices.filter { frames.lengths[$0] == 0 }
             return bad.isEmpty ? .sound(sealedBytes: place.sealedBytes) : .bad(frames: bad)
         } isBad: {
             if case .bad = $0 { true } else { false }
-        } onFault: { fault in
-            switch fault {
+        } onError: { error in
+            switch error {
             case .none: .missing
             case .unreadable(let place): .bad(frames: Array(0..<Int(place.frameCount)))
             case .device(let reason): .device(reason)
@@ -90,7 +90,7 @@ extension ChunkStore {
         of name: ChunkName, fromDevice: Bool = false
     ) async -> (CopyChunkAnswer, [UInt8]) {
         await self.look(name, fromDevice: fromDevice) {
-            reader, place throws(SegmentReader.Fault) -> (CopyChunkAnswer, [UInt8]) in
+            reader, place throws(SegmentReader.Failure) -> (CopyChunkAnswer, [UInt8]) in
             let record = try reader.record(of: name, at: place)
             let (lengths, sealed) = try reader.frames(
                 0..<record.frames.count, of: name, at: place)
@@ -98,8 +98,8 @@ extension ChunkStore {
             return (.found(frames: record.frames, bad: bad), sealed)
         } isBad: {
             if case .found(_, let bad) = $0.0 { !bad.isEmpty } else { false }
-        } onFault: { fault in
-            switch fault {
+        } onError: { error in
+            switch error {
             // Without its header nobody knows what it was written as.
             case .none, .unreadable: (.missing, [])
             case .device(let reason): (.device(reason), [])
@@ -110,10 +110,10 @@ extension ChunkStore {
     /// What the store holds behind a name, in the order of names, at most `limit`.
     package nonisolated func inventory(
         after name: ChunkName?, limit: Int
-    ) async throws(ChunkStoreFault) -> [InventoryRow] {
+    ) async throws(ChunkStoreError) -> [InventoryRow] {
         let index = self.index
-        do throws(StoreFault) {
-            return try await self.environment.blocking(.disk) { () throws(StoreFault) in
+        do throws(StoreError) {
+            return try await self.environment.blocking(.disk) { () throws(StoreError) in
                 try index.places(behind: name, limit: limit).map {
                     InventoryRow(
                         name: $0.name, slot: $0.place.slot, storedAt: $0.place.storedAt,
@@ -126,10 +126,10 @@ extension ChunkStore {
     /// Those of some names that the store does not have.
     package nonisolated func missing(
         among names: [ChunkName]
-    ) async throws(ChunkStoreFault) -> Set<ChunkName> {
+    ) async throws(ChunkStoreError) -> Set<ChunkName> {
         let index = self.index
-        do throws(StoreFault) {
-            return try await self.environment.blocking(.disk) { () throws(StoreFault) in
+        do throws(StoreError) {
+            return try await self.environment.blocking(.disk) { () throws(StoreError) in
                 var missing: Set<ChunkName> = []
                 for name in names where try index.place(of: name) == nil { missing.insert(name) }
                 return missing
@@ -138,16 +138,16 @@ extension ChunkStore {
     }
 
     /// What of each segment is wanted, in the order of their numbers.
-    package nonisolated func usages() async throws(ChunkStoreFault) -> [SegmentUsage] {
+    package nonisolated func usages() async throws(ChunkStoreError) -> [SegmentUsage] {
         let index = self.index
-        do throws(StoreFault) {
-            return try await self.environment.blocking(.disk) { () throws(StoreFault) in
+        do throws(StoreError) {
+            return try await self.environment.blocking(.disk) { () throws(StoreError) in
                 try index.usages()
             }
         } catch { throw .index("\(error)") }
     }
 
-    private enum LookFault {
+    private enum LookError {
         case none
         /// Its header is not what was written, or the segment is not there.
         case unreadable(ChunkIndex.Place)
@@ -160,34 +160,34 @@ extension ChunkStore {
     private nonisolated func look<Value: Sendable>(
         _ name: ChunkName, fromDevice: Bool = false,
         _ read:
-            @escaping @Sendable (SegmentReader, ChunkIndex.Place) throws(SegmentReader.Fault)
+            @escaping @Sendable (SegmentReader, ChunkIndex.Place) throws(SegmentReader.Failure)
             -> Value,
         isBad: @escaping @Sendable (Value) -> Bool,
-        onFault: @escaping @Sendable (LookFault) -> Value
+        onError: @escaping @Sendable (LookError) -> Value
     ) async -> Value {
         let index = self.index
         let reader = SegmentReader(files: self.files, readsDevice: fromDevice)
         return await self.environment.blocking(.disk) {
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 var last: (place: ChunkIndex.Place, found: Value)?
-                for _ in 0..<Self.mostLookups {
-                    guard let place = try index.place(of: name) else { return onFault(.none) }
+                for _ in 0..<Self.maxLookups {
+                    guard let place = try index.place(of: name) else { return onError(.none) }
                     if let last, last.place == place { return last.found }
-                    do throws(SegmentReader.Fault) {
+                    do throws(SegmentReader.Failure) {
                         let value = try read(reader, place)
                         guard isBad(value) else { return value }
                         last = (place, value)
                     } catch {
                         switch error {
                         case .noRecord, .file(.notFound):
-                            last = (place, onFault(.unreadable(place)))
-                        case .file(let fault): return onFault(.device("\(fault)"))
+                            last = (place, onError(.unreadable(place)))
+                        case .file(let failure): return onError(.device("\(failure)"))
                         }
                     }
                 }
-                return onFault(.device("the chunk is moved faster than it can be read"))
+                return onError(.device("the chunk is moved faster than it can be read"))
             } catch {
-                return onFault(.device("\(error)"))
+                return onError(.device("\(error)"))
             }
         }
     }

@@ -92,8 +92,8 @@ extension ChunkStore {
         let index = self.index
         let (current, stuck) = (self.writer.current?.number, self.upkeep.stuck)
         let sparsest: UInt64?
-        do throws(StoreFault) {
-            sparsest = try await self.environment.blocking(.disk) { () throws(StoreFault) in
+        do throws(StoreError) {
+            sparsest = try await self.environment.blocking(.disk) { () throws(StoreError) in
                 try index.usages()
                     .filter { $0.segment != current && !stuck.contains($0.segment) && $0.isSparse }
                     .min { $0.goesBefore($1) }?.segment
@@ -128,8 +128,8 @@ extension ChunkStore {
     private func copyLive(outOf segment: UInt64) async -> [ChunkIndex.Remains]? {
         let (files, index) = (self.files, self.index)
         var compaction: SegmentCompaction
-        do throws(FileFault) {
-            compaction = try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            compaction = try await self.environment.blocking(.disk) { () throws(FileError) in
                 try SegmentCompaction(segment, files: files, index: index)
             }
         } catch {
@@ -139,10 +139,10 @@ extension ChunkStore {
         while !self.isClosing {
             let before = compaction
             let step = await self.environment.blocking(.disk) {
-                () -> Result<(SegmentCompaction, SegmentCompaction.Load), SegmentCompaction.Fault>
+                () -> Result<(SegmentCompaction, SegmentCompaction.Load), SegmentCompaction.Failure>
                 in
                 var compaction = before
-                do throws(SegmentCompaction.Fault) {
+                do throws(SegmentCompaction.Failure) {
                     let load = try compaction.next()
                     return .success((compaction, load))
                 } catch { return .failure(error) }
@@ -169,7 +169,7 @@ extension ChunkStore {
     private func keepSpare() async {
         let (files, settings) = (self.files, self.settings)
         let failure = await self.environment.blocking(.disk) { () -> String? in
-            do throws(FileFault) {
+            do throws(FileError) {
                 let needed = settings.reserveBytes + UInt64(settings.spareBytes)
                 guard try files.freeBytes() >= needed else { return nil }
                 try files.makeSpare(bytes: settings.spareBytes)
@@ -191,7 +191,7 @@ private struct GivenBack: Sendable {
     private(set) var failure: String?
 
     init(atMost limit: Int, _ files: SegmentFiles, _ index: ChunkIndex) {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             let found = try index.remains(limit: limit)
             for segment in Set(found.map(\.position.segment)).sorted() {
                 self.punch(found.filter { $0.position.segment == segment }, segment, files)
@@ -203,7 +203,7 @@ private struct GivenBack: Sendable {
         _ all: [ChunkIndex.Remains], _ segment: UInt64, _ files: SegmentFiles
     ) {
         let file: any File
-        do throws(FileFault) {
+        do throws(FileError) {
             file = try files.file(segment)
             for one in all { try file.punchHole(one.range) }
         } catch {
@@ -211,7 +211,7 @@ private struct GivenBack: Sendable {
             if case .notFound = error { self.remains += all }
             return
         }
-        do throws(FileFault) { try file.sync() } catch {
+        do throws(FileError) { try file.sync() } catch {
             self.failure = "\(error)"
             return
         }
@@ -227,7 +227,7 @@ private enum Removal: Sendable {
     case failed(String)
 
     init(of segment: UInt64, _ files: SegmentFiles, _ index: ChunkIndex) {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             guard try index.flush() else {
                 self = .postponed
                 return
@@ -236,7 +236,7 @@ private enum Removal: Sendable {
             self = .failed("index: \(error)")
             return
         }
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.remove(segment)
             self = .done
         } catch { self = .failed("\(error)") }

@@ -53,9 +53,9 @@ package actor ChunkStore {
         _ settings: ChunkStoreSettings, in environment: any Environment, loop: any EventLoop,
         stores: any StoreFactory, end: @escaping ProcessEnd,
         registry: MetricsRegistry = MetricsRegistry(), clock: (@Sendable () -> Timestamp)? = nil
-    ) async throws(ChunkStoreFault) -> ChunkStore {
+    ) async throws(ChunkStoreError) -> ChunkStore {
         let opened = try await environment.blocking(.disk) {
-            () throws(ChunkStoreFault) -> OpenedStore in
+            () throws(ChunkStoreError) -> OpenedStore in
             try OpenedStore(settings, environment.files, stores)
         }
         let store = ChunkStore(
@@ -127,7 +127,7 @@ package actor ChunkStore {
 
     /// Deletes chunks; when it returns they are gone for good, whatever happens to the machine.
     /// Names that are not there are fine. Their room on the disk comes back a little later.
-    package func delete(_ names: [ChunkName]) async throws(ChunkStoreFault) {
+    package func delete(_ names: [ChunkName]) async throws(ChunkStoreError) {
         var rest = names[...]
         while !rest.isEmpty {
             guard !self.isClosing else { throw .closing }
@@ -189,7 +189,7 @@ package actor ChunkStore {
     package nonisolated func hasRoom(forBytes bytes: UInt64) async -> Bool {
         let (files, reserve) = (self.files, self.settings.reserveBytes)
         return await self.environment.blocking(.disk) {
-            do throws(FileFault) { return try files.freeBytes() >= reserve + bytes } catch {
+            do throws(FileError) { return try files.freeBytes() >= reserve + bytes } catch {
                 return false
             }
         }
@@ -201,7 +201,7 @@ package actor ChunkStore {
         let files = self.files
         let (disk, segments) = await self.environment.blocking(.disk) {
             () -> ((totalBytes: UInt64, freeBytes: UInt64), Int) in
-            do throws(FileFault) {
+            do throws(FileError) {
                 return (try fileSystem.space(directory), try files.numbers().count)
             } catch { return ((0, 0), 0) }
         }

@@ -38,7 +38,7 @@ package struct ChunkStoreSettings: Sendable, Equatable {
 }
 
 /// Why a store cannot be opened or go on.
-package enum ChunkStoreFault: Error, Equatable, Sendable {
+package enum ChunkStoreError: Error, Equatable, Sendable {
     /// Another process holds the directory's lock.
     case inUse(directory: String)
     case file(String)

@@ -22,13 +22,13 @@ struct IndexEdit {
 
     var isEmpty: Bool { self.batch.isEmpty && self.usages.isEmpty }
 
-    func place(of name: ChunkName) throws(StoreFault) -> ChunkIndex.Place? {
+    func place(of name: ChunkName) throws(StoreError) -> ChunkIndex.Place? {
         if let changed = self.places[name] { return changed }
         return try self.index.place(of: name)
     }
 
     /// A record becomes the one that is read; the one before it is void.
-    mutating func enter(_ name: ChunkName, at place: ChunkIndex.Place) throws(StoreFault) {
+    mutating func enter(_ name: ChunkName, at place: ChunkIndex.Place) throws(StoreError) {
         if let known = try self.place(of: name) {
             try self.abandon(name, known)
         } else {
@@ -45,7 +45,7 @@ struct IndexEdit {
     }
 
     /// The chunk is gone; its record is void.
-    mutating func remove(_ name: ChunkName) throws(StoreFault) {
+    mutating func remove(_ name: ChunkName) throws(StoreError) {
         guard let known = try self.place(of: name) else { return }
         try self.abandon(name, known)
         self.totals.chunks -= 1
@@ -55,7 +55,7 @@ struct IndexEdit {
 
     private mutating func abandon(
         _ name: ChunkName, _ known: ChunkIndex.Place
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.totals.sealedBytes -= UInt64(known.sealedBytes)
         let recordBytes = known.recordBytes
         try self.change(known.segment) { $0.liveBytes -= min($0.liveBytes, recordBytes) }
@@ -65,7 +65,7 @@ struct IndexEdit {
     /// A record stands there and is void.
     mutating func bury(
         _ name: ChunkName, _ position: ChunkIndex.Position, recordBytes: UInt64
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let remains = ChunkIndex.Remains(
             name: name, position: position, recordBytes: UInt32(recordBytes))
         ChunkIndex.put(remains, into: &self.batch)
@@ -77,7 +77,7 @@ struct IndexEdit {
     }
 
     /// The room of void records was given back for good: nothing of them can be read again.
-    mutating func gaveBack(_ all: [ChunkIndex.Remains]) throws(StoreFault) {
+    mutating func gaveBack(_ all: [ChunkIndex.Remains]) throws(StoreError) {
         for remains in all {
             ChunkIndex.remove(remains, from: &self.batch)
             // A segment that has left took its sums along.
@@ -89,7 +89,7 @@ struct IndexEdit {
     }
 
     /// A record of tombstones stands at this position.
-    mutating func wroteTombstones(at position: ChunkIndex.Position) throws(StoreFault) {
+    mutating func wroteTombstones(at position: ChunkIndex.Position) throws(StoreError) {
         try self.change(position.segment) {
             $0.endBytes = max($0.endBytes, position.offset + UInt64(SegmentFormat.alignment))
             $0.tombstones += 1
@@ -97,7 +97,7 @@ struct IndexEdit {
     }
 
     /// The segment's file may go from here on.
-    mutating func leave(_ segment: UInt64) throws(StoreFault) {
+    mutating func leave(_ segment: UInt64) throws(StoreError) {
         try self.change(segment) { $0.isLeaving = true }
     }
 
@@ -108,14 +108,14 @@ struct IndexEdit {
         ChunkIndex.removeUsage(of: segment, from: &self.batch)
     }
 
-    func usage(of segment: UInt64) throws(StoreFault) -> SegmentUsage? {
+    func usage(of segment: UInt64) throws(StoreError) -> SegmentUsage? {
         if let changed = self.usages[segment] { return changed }
         return try self.index.usage(of: segment)
     }
 
     private mutating func change(
         _ segment: UInt64, _ change: (inout SegmentUsage) -> Void
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         var usage = try self.usage(of: segment) ?? SegmentUsage(segment: segment)
         change(&usage)
         self.usages[segment] = usage

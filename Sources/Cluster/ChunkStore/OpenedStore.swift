@@ -11,10 +11,10 @@ struct OpenedStore: Sendable {
 
     init(
         _ settings: ChunkStoreSettings, _ fileSystem: any FileSystem, _ stores: any StoreFactory
-    ) throws(ChunkStoreFault) {
+    ) throws(ChunkStoreError) {
         let segments = settings.directory + "/segments"
         let isLocked: Bool
-        do throws(FileFault) {
+        do throws(FileError) {
             for path in [segments, settings.directory + "/index"] {
                 try fileSystem.makeDirectoryDurably(path)
             }
@@ -27,14 +27,14 @@ struct OpenedStore: Sendable {
         guard isLocked else { throw .inUse(directory: settings.directory) }
         self.files = SegmentFiles(files: fileSystem, directory: segments)
         let directory = settings.directory + "/index"
-        do throws(SegmentScan.Fault) {
-            do throws(SegmentScan.Fault) {
+        do throws(SegmentScan.Failure) {
+            do throws(SegmentScan.Failure) {
                 (self.index, self.findings) = try Self.index(
                     directory, settings, stores, self.files)
             } catch {
                 guard case .index(.corrupt) = error else { throw error }
                 // Everything in it stands in the segments as well.
-                do throws(FileFault) { try fileSystem.removeTree(directory) } catch {
+                do throws(FileError) { try fileSystem.removeTree(directory) } catch {
                     throw .file(error)
                 }
                 (self.index, self.findings) = try Self.index(
@@ -42,8 +42,8 @@ struct OpenedStore: Sendable {
             }
         } catch {
             switch error {
-            case .file(let fault): throw .file("\(fault)")
-            case .index(let fault): throw .index("\(fault)")
+            case .file(let failure): throw .file("\(failure)")
+            case .index(let failure): throw .index("\(failure)")
             }
         }
     }
@@ -52,13 +52,13 @@ struct OpenedStore: Sendable {
     private static func index(
         _ directory: String, _ settings: ChunkStoreSettings, _ stores: any StoreFactory,
         _ files: SegmentFiles
-    ) throws(SegmentScan.Fault) -> (ChunkIndex, SegmentScan.Findings) {
+    ) throws(SegmentScan.Failure) -> (ChunkIndex, SegmentScan.Findings) {
         let store: any OrderedStore
-        do throws(StoreFault) { store = try stores.open(directory, ChunkIndex.options) } catch {
+        do throws(StoreError) { store = try stores.open(directory, ChunkIndex.options) } catch {
             throw .index(error)
         }
         let index = ChunkIndex(store: store)
-        do throws(SegmentScan.Fault) {
+        do throws(SegmentScan.Failure) {
             let scan = SegmentScan(
                 files: files, index: index, readsDevice: settings.mustReadDevice)
             return (index, try scan.run())

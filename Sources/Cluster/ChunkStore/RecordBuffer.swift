@@ -10,7 +10,7 @@ import Synchronization
 /// A store has one, because it has one writer; the lock is never waited for.
 final class RecordBuffer: Sendable {
     /// Smaller records are written through the system's cache, which gathers them up to the sync.
-    static let leastRecordBytes = 128 << 10
+    static let minRecordBytes = 128 << 10
 
     private struct Layout {
         /// As large as the largest record so far.
@@ -75,15 +75,15 @@ final class RecordBuffer: Sendable {
     /// Writes the record with its header in front; false when it was not the one laid out last.
     func write(
         _ record: SegmentFormat.Record, _ header: [UInt8], to file: any File, at offset: UInt64
-    ) throws(FileFault) -> Bool {
-        let result = self.layout.withLock { layout -> Result<Bool, FileFault> in
+    ) throws(FileError) -> Bool {
+        let result = self.layout.withLock { layout -> Result<Bool, FileError> in
             guard layout.record == record, let blocks = layout.blocks else {
                 return .success(false)
             }
             invariant(header.count == record.headerBytes, "the header fits in front of the body")
             blocks.bytes.copyBytes(from: header)
             let whole = UnsafeRawBufferPointer(rebasing: blocks.bytes[..<record.recordBytes])
-            do throws(FileFault) {
+            do throws(FileError) {
                 try file.writeBlocks(whole, at: offset)
                 return .success(true)
             } catch { return .failure(error) }

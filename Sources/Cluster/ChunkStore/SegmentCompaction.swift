@@ -22,7 +22,7 @@ struct SegmentCompaction: Sendable {
         var isLast = false
     }
 
-    enum Fault: Error { case file(FileFault), index(StoreFault) }
+    enum Failure: Error { case file(FileError), index(StoreError) }
 
     let segment: UInt64
     private let files: SegmentFiles
@@ -31,14 +31,14 @@ struct SegmentCompaction: Sendable {
     /// Every record that was met: void when the segment goes, and gone with it.
     private(set) var met: [ChunkIndex.Remains] = []
 
-    init(_ segment: UInt64, files: SegmentFiles, index: ChunkIndex) throws(FileFault) {
+    init(_ segment: UInt64, files: SegmentFiles, index: ChunkIndex) throws(FileError) {
         self.segment = segment
         self.files = files
         self.index = index
         self.walk = try SegmentWalk(segment, in: files)
     }
 
-    mutating func next() throws(Fault) -> Load {
+    mutating func next() throws(Failure) -> Load {
         var load = Load(segment: self.segment)
         var records = 0
         while load.sizeBytes < Self.loadBytes, records < Self.loadRecords {
@@ -58,16 +58,16 @@ struct SegmentCompaction: Sendable {
         return load
     }
 
-    private mutating func step() throws(Fault) -> (offset: UInt64, header: SegmentFormat.Header)? {
-        do throws(FileFault) { return try self.walk.next() } catch { throw .file(error) }
+    private mutating func step() throws(Failure) -> (offset: UInt64, header: SegmentFormat.Header)? {
+        do throws(FileError) { return try self.walk.next() } catch { throw .file(error) }
     }
 
     private mutating func take(
         _ record: SegmentFormat.Record, at offset: UInt64, into load: inout Load
-    ) throws(Fault) {
+    ) throws(Failure) {
         let position = ChunkIndex.Position(segment: self.segment, offset: offset)
         let place: ChunkIndex.Place?
-        do throws(StoreFault) { place = try self.index.place(of: record.name) } catch {
+        do throws(StoreError) { place = try self.index.place(of: record.name) } catch {
             throw .index(error)
         }
         self.met.append(
@@ -75,7 +75,7 @@ struct SegmentCompaction: Sendable {
                 name: record.name, position: position, recordBytes: UInt32(record.recordBytes)))
         guard place?.position == position else { return }
         let sealed: [UInt8]
-        do throws(FileFault) { sealed = try self.sealed(record, at: offset) } catch {
+        do throws(FileError) { sealed = try self.sealed(record, at: offset) } catch {
             throw .file(error)
         }
         self.walk.pass(.chunk(record), at: offset)
@@ -88,7 +88,7 @@ struct SegmentCompaction: Sendable {
     /// under the checksum that gives it away.
     private func sealed(
         _ record: SegmentFormat.Record, at offset: UInt64
-    ) throws(FileFault) -> [UInt8] {
+    ) throws(FileError) -> [UInt8] {
         let start = offset + UInt64(record.headerBytes)
         let first = try self.walk.file.read(record.sealedBytes, at: start)
         if FrameChecksums.firstMismatch(in: [first], record.frames) == nil { return first }

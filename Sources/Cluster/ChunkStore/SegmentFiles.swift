@@ -6,7 +6,7 @@ import Synchronization
 /// The segments of a store as files, and the few of them that are held open. Every call may block.
 final class SegmentFiles: Sendable {
     /// Files held open together, beside those a call is using.
-    private static let mostOpen = 64
+    private static let maxOpen = 64
 
     private struct Open {
         var files: [UInt64: any File] = [:]
@@ -26,10 +26,10 @@ final class SegmentFiles: Sendable {
         self.directory = directory
     }
 
-    func freeBytes() throws(FileFault) -> UInt64 { try self.files.space(self.directory).freeBytes }
+    func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
     /// The numbers of all segments, ascending.
-    func numbers() throws(FileFault) -> [UInt64] {
+    func numbers() throws(FileError) -> [UInt64] {
         try self.files.list(self.directory).compactMap { name in
             guard name.hasSuffix(Self.suffix) else { return nil }
             return UInt64(name.dropLast(Self.suffix.count), radix: 16)
@@ -37,15 +37,15 @@ final class SegmentFiles: Sendable {
     }
 
     /// Makes the file of a new segment, durable by name, with its first space reserved.
-    func create(_ number: UInt64, bytes: UInt64) throws(FileFault) -> any File {
+    func create(_ number: UInt64, bytes: UInt64) throws(FileError) -> any File {
         let file = try self.files.open(self.path(number), .create)
-        do throws(FileFault) {
+        do throws(FileError) {
             try file.preallocate(0..<bytes)
             try self.files.syncDirectory(self.directory)
         } catch {
             file.close()
             // The first fault is the one to tell; a file that stays is empty, and does no harm.
-            do throws(FileFault) { try self.files.remove(self.path(number)) } catch {}
+            do throws(FileError) { try self.files.remove(self.path(number)) } catch {}
             throw error
         }
         self.keep(file, number)
@@ -53,7 +53,7 @@ final class SegmentFiles: Sendable {
     }
 
     /// The open file of a segment.
-    func file(_ number: UInt64) throws(FileFault) -> any File {
+    func file(_ number: UInt64) throws(FileError) -> any File {
         if let file = self.open.withLock({ $0.files[number] }) { return file }
         let file = try self.files.open(self.path(number), self.mode)
         self.keep(file, number)
@@ -61,12 +61,12 @@ final class SegmentFiles: Sendable {
     }
 
     /// Removes a segment for good. Fine when it is gone already.
-    func remove(_ number: UInt64) throws(FileFault) {
+    func remove(_ number: UInt64) throws(FileError) {
         self.open.withLock { open in
             open.files[number] = nil
             open.order.removeAll { $0 == number }
         }
-        do throws(FileFault) { try self.files.remove(self.path(number)) } catch {
+        do throws(FileError) { try self.files.remove(self.path(number)) } catch {
             guard case .notFound = error else { throw error }
         }
         try self.files.syncDirectory(self.directory)
@@ -77,7 +77,7 @@ final class SegmentFiles: Sendable {
         self.open.withLock { open in
             // Two who open a file at once leave one of the two here.
             if open.files.updateValue(file, forKey: number) == nil { open.order.append(number) }
-            if open.order.count > Self.mostOpen {
+            if open.order.count > Self.maxOpen {
                 open.files[open.order.removeFirst()] = nil
             }
         }
@@ -98,14 +98,14 @@ final class SegmentFiles: Sendable {
 extension SegmentFiles {
     /// Makes the spare: a file with room for tombstones, for a time when the disk has none. Its bytes
     /// are written, so that they are there whatever the file system does with reserved ones.
-    func makeSpare(bytes: Int) throws(FileFault) {
+    func makeSpare(bytes: Int) throws(FileError) {
         let path = self.directory + "/" + Self.spare
         if try self.files.status(path) != nil { return }
         try self.files.replace(path, with: [UInt8](repeating: 0, count: bytes))
     }
 
     /// Makes a segment of the spare, without a need for any room; nil when there is none.
-    func adoptSpare(_ number: UInt64) throws(FileFault) -> (file: any File, bytes: UInt64)? {
+    func adoptSpare(_ number: UInt64) throws(FileError) -> (file: any File, bytes: UInt64)? {
         let path = self.directory + "/" + Self.spare
         guard let status = try self.files.status(path) else { return nil }
         try self.files.rename(path, to: self.path(number))

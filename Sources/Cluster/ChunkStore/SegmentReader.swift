@@ -8,8 +8,8 @@ struct SegmentReader {
     /// Past the system's cache.
     var readsDevice = false
 
-    enum Fault: Error, Equatable {
-        case file(FileFault)
+    enum Failure: Error, Equatable {
+        case file(FileError)
         /// No valid record of this chunk stands there.
         case noRecord
     }
@@ -18,13 +18,13 @@ struct SegmentReader {
     /// hold, and the bytes of the others one behind the other.
     func frames(
         _ run: Range<Int>, of name: ChunkName, at place: ChunkIndex.Place
-    ) throws(Fault) -> (lengths: [UInt32], sealed: [UInt8]) {
-        let file = try Self.reading { () throws(FileFault) in try self.files.file(place.segment) }
+    ) throws(Failure) -> (lengths: [UInt32], sealed: [UInt8]) {
+        let file = try Self.reading { () throws(FileError) in try self.files.file(place.segment) }
         let record = try self.record(of: name, at: place)
         guard run.upperBound <= record.frames.count else { throw .noRecord }
         let headerBytes = SegmentFormat.headerBytes(frameCount: record.frames.count)
         let range = record.frames.sealedRange(ofFrames: run)
-        let sealed = try Self.reading { () throws(FileFault) in
+        let sealed = try Self.reading { () throws(FileError) in
             try file.read(
                 range.count, at: place.offset + UInt64(headerBytes + range.lowerBound),
                 fromDevice: self.readsDevice)
@@ -45,7 +45,7 @@ struct SegmentReader {
     }
 
     /// Whether every frame of a chunk is as its checksum says.
-    func isWhole(_ name: ChunkName, at place: ChunkIndex.Place) throws(Fault) -> Bool {
+    func isWhole(_ name: ChunkName, at place: ChunkIndex.Place) throws(Failure) -> Bool {
         let frames = try self.frames(0..<Int(place.frameCount), of: name, at: place)
         return !frames.lengths.contains(0)
     }
@@ -53,10 +53,10 @@ struct SegmentReader {
     /// The record of a chunk that stands somewhere.
     func record(
         of name: ChunkName, at place: ChunkIndex.Place
-    ) throws(Fault) -> SegmentFormat.Record {
-        let file = try Self.reading { () throws(FileFault) in try self.files.file(place.segment) }
+    ) throws(Failure) -> SegmentFormat.Record {
+        let file = try Self.reading { () throws(FileError) in try self.files.file(place.segment) }
         let headerBytes = SegmentFormat.headerBytes(frameCount: Int(place.frameCount))
-        let header = try Self.reading { () throws(FileFault) in
+        let header = try Self.reading { () throws(FileError) in
             try file.read(headerBytes, at: place.offset, fromDevice: self.readsDevice)
         }
         guard case .chunk(let record)? = Self.header(header, place.segment, place.offset),
@@ -66,16 +66,16 @@ struct SegmentReader {
     }
 
     private static func reading<Value>(
-        _ read: () throws(FileFault) -> Value
-    ) throws(Fault) -> Value {
-        do throws(FileFault) { return try read() } catch { throw .file(error) }
+        _ read: () throws(FileError) -> Value
+    ) throws(Failure) -> Value {
+        do throws(FileError) { return try read() } catch { throw .file(error) }
     }
 
     /// What these bytes, read at that place, are the header of; nil when of nothing.
     static func header(
         _ bytes: [UInt8], _ segment: UInt64, _ offset: UInt64
     ) -> SegmentFormat.Header? {
-        do throws(FormatFault) {
+        do throws(FormatError) {
             return try SegmentFormat.readHeader(bytes[...], segment: segment, offset: offset)
         } catch {
             return nil
@@ -100,7 +100,7 @@ struct SegmentWalk: Sendable {
     init(
         _ segment: UInt64, in files: SegmentFiles, from offset: UInt64 = 0,
         readsDevice: Bool = false
-    ) throws(FileFault) {
+    ) throws(FileError) {
         self.segment = segment
         self.readsDevice = readsDevice
         self.file = try files.file(segment)
@@ -109,7 +109,7 @@ struct SegmentWalk: Sendable {
     }
 
     /// The next boundary where a header stands, and the header; nil at the end.
-    mutating func next() throws(FileFault) -> (offset: UInt64, header: SegmentFormat.Header)? {
+    mutating func next() throws(FileError) -> (offset: UInt64, header: SegmentFormat.Header)? {
         while self.offset < self.sizeBytes {
             let offset = self.offset
             let bytes = try self.bytes(at: offset)
@@ -121,10 +121,10 @@ struct SegmentWalk: Sendable {
         return nil
     }
 
-    private func bytes(at offset: UInt64) throws(FileFault) -> [UInt8] {
-        do throws(FileFault) {
+    private func bytes(at offset: UInt64) throws(FileError) -> [UInt8] {
+        do throws(FileError) {
             return try self.file.read(
-                SegmentFormat.mostHeaderBytes, at: offset, fromDevice: self.readsDevice)
+                SegmentFormat.maxHeaderBytes, at: offset, fromDevice: self.readsDevice)
         } catch {
             guard self.readsDevice, case .system = error else { throw error }
             return []
@@ -140,7 +140,7 @@ struct SegmentWalk: Sendable {
 extension File {
     fileprivate func read(
         _ count: Int, at offset: UInt64, fromDevice: Bool
-    ) throws(FileFault) -> [UInt8] {
+    ) throws(FileError) -> [UInt8] {
         fromDevice
             ? try self.readDirectly(count, at: offset) : try self.read(count, at: offset)
     }

@@ -42,37 +42,37 @@ struct SegmentScan {
         var watermark = ChunkIndex.Position.start
     }
 
-    enum Fault: Error {
-        case file(FileFault), index(StoreFault)
+    enum Failure: Error {
+        case file(FileError), index(StoreError)
 
         fileprivate static func onFiles<Value>(
-            _ work: () throws(FileFault) -> Value
-        ) throws(Fault) -> Value {
-            do throws(FileFault) { return try work() } catch { throw .file(error) }
+            _ work: () throws(FileError) -> Value
+        ) throws(Failure) -> Value {
+            do throws(FileError) { return try work() } catch { throw .file(error) }
         }
 
         fileprivate static func onIndex<Value>(
-            _ work: () throws(StoreFault) -> Value
-        ) throws(Fault) -> Value {
-            do throws(StoreFault) { return try work() } catch { throw .index(error) }
+            _ work: () throws(StoreError) -> Value
+        ) throws(Failure) -> Value {
+            do throws(StoreError) { return try work() } catch { throw .index(error) }
         }
     }
 
-    func run() throws(Fault) -> Findings {
+    func run() throws(Failure) -> Findings {
         var findings = Findings()
-        var numbers = try Fault.onFiles { () throws(FileFault) in try self.files.numbers() }
-        var usages = try Fault.onIndex { () throws(StoreFault) in try self.index.usages() }
-        findings.watermark = try Fault.onIndex { () throws(StoreFault) in
+        var numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
+        var usages = try Failure.onIndex { () throws(StoreError) in try self.index.usages() }
+        findings.watermark = try Failure.onIndex { () throws(StoreError) in
             try self.index.watermark()
         }
         findings.nextSegment = max(numbers.last ?? 0, findings.watermark.segment) + 1
         if try self.isCutShort(findings.watermark, of: numbers) {
-            try Fault.onIndex { () throws(StoreFault) in try self.index.removeAll() }
+            try Failure.onIndex { () throws(StoreError) in try self.index.removeAll() }
             findings.watermark = .start
             usages = []
         }
         findings.isRebuild = findings.watermark == .start && !numbers.isEmpty
-        findings.totals = try Fault.onIndex { () throws(StoreFault) in try self.index.totals() }
+        findings.totals = try Failure.onIndex { () throws(StoreError) in try self.index.totals() }
         let lost = Set(usages.filter { !$0.isLeaving }.map(\.segment)).subtracting(numbers)
         if !lost.isEmpty { try self.forget(lost, &findings) }
         for usage in usages where usage.isLeaving {
@@ -86,7 +86,7 @@ struct SegmentScan {
             try self.scan(number, from: start, into: &findings)
         }
         if findings.records + findings.tombstones + findings.torn > 0 {
-            _ = try Fault.onIndex { () throws(StoreFault) in try self.index.flush() }
+            _ = try Failure.onIndex { () throws(StoreError) in try self.index.flush() }
         }
         return findings
     }
@@ -94,20 +94,20 @@ struct SegmentScan {
     /// Whether the segment that was written last ends before the watermark.
     private func isCutShort(
         _ watermark: ChunkIndex.Position, of numbers: [UInt64]
-    ) throws(Fault) -> Bool {
+    ) throws(Failure) -> Bool {
         guard numbers.contains(watermark.segment) else { return false }
-        return try Fault.onFiles { () throws(FileFault) in
+        return try Failure.onFiles { () throws(FileError) in
             let size = try self.files.file(watermark.segment).sizeBytes()
             return SegmentFormat.alignedUp(size) < watermark.offset
         }
     }
 
     /// Forgets the chunks whose records stood in segments that are gone.
-    private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws(Fault) {
+    private func forget(_ lost: Set<UInt64>, _ findings: inout Findings) throws(Failure) {
         var last: ChunkName?
         repeat {
             var edit = IndexEdit(self.index, totals: findings.totals)
-            last = try Fault.onIndex { () throws(StoreFault) in
+            last = try Failure.onIndex { () throws(StoreError) in
                 let places = try self.index.places(behind: last, limit: Self.recordsPerBatch)
                 for (name, place) in places where lost.contains(place.segment) {
                     try edit.remove(name)
@@ -122,9 +122,9 @@ struct SegmentScan {
     /// A death came between the row that lets a segment go and the one that says it is gone.
     private func finishLeaving(
         _ segment: UInt64, _ findings: inout Findings
-    ) throws(Fault) {
-        try Fault.onFiles { () throws(FileFault) in try self.files.remove(segment) }
-        try Fault.onIndex { () throws(StoreFault) in
+    ) throws(Failure) {
+        try Failure.onFiles { () throws(FileError) in try self.files.remove(segment) }
+        try Failure.onIndex { () throws(StoreError) in
             var edit = IndexEdit(self.index, totals: findings.totals)
             // Rows of its remains, which nobody has read, go when their turn comes.
             edit.left(segment, [])
@@ -134,8 +134,8 @@ struct SegmentScan {
 
     private func scan(
         _ segment: UInt64, from start: UInt64, into findings: inout Findings
-    ) throws(Fault) {
-        var walk = try Fault.onFiles { () throws(FileFault) in
+    ) throws(Failure) {
+        var walk = try Failure.onFiles { () throws(FileError) in
             let walk = try SegmentWalk(
                 segment, in: self.files, from: start, readsDevice: self.readsDevice)
             // Nothing is appended here again: what was reserved behind the end goes back.
@@ -145,7 +145,7 @@ struct SegmentScan {
         }
         var edit = IndexEdit(self.index, totals: findings.totals)
         var records = 0
-        while let (offset, header) = try Fault.onFiles({ () throws(FileFault) in try walk.next() })
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() })
         {
             let position = ChunkIndex.Position(segment: segment, offset: offset)
             switch header {
@@ -154,7 +154,7 @@ struct SegmentScan {
                 if isWhole { walk.pass(header, at: offset) }
                 try self.take(record, at: position, isWhole: isWhole, &edit, &findings)
             case .tombstones(let tombstones):
-                try Fault.onIndex { () throws(StoreFault) in
+                try Failure.onIndex { () throws(StoreError) in
                     try self.take(tombstones, at: position, &edit)
                 }
                 findings.tombstones += tombstones.chunks.count
@@ -167,10 +167,10 @@ struct SegmentScan {
         try self.write(&edit, &findings)
     }
 
-    private func write(_ edit: inout IndexEdit, _ findings: inout Findings) throws(Fault) {
+    private func write(_ edit: inout IndexEdit, _ findings: inout Findings) throws(Failure) {
         guard !edit.isEmpty else { return }
         let batch = edit.finished(findings.watermark)
-        try Fault.onIndex { () throws(StoreFault) in
+        try Failure.onIndex { () throws(StoreError) in
             try self.index.store.write(batch, .unlogged)
         }
         findings.totals = edit.totals
@@ -180,15 +180,15 @@ struct SegmentScan {
     /// Whether every frame is as its checksum says.
     private func isWhole(
         _ record: SegmentFormat.Record, _ position: ChunkIndex.Position
-    ) throws(Fault) -> Bool {
-        do throws(SegmentReader.Fault) {
+    ) throws(Failure) -> Bool {
+        do throws(SegmentReader.Failure) {
             return try SegmentReader(files: self.files, readsDevice: self.readsDevice).isWhole(
                 record.name, at: ChunkIndex.Place(record, position.segment, position.offset))
         } catch {
             switch error {
             case .noRecord: return false
             case .file(.system) where self.readsDevice: return false
-            case .file(let fault): throw .file(fault)
+            case .file(let failure): throw .file(failure)
             }
         }
     }
@@ -196,10 +196,10 @@ struct SegmentScan {
     private func take(
         _ record: SegmentFormat.Record, at position: ChunkIndex.Position, isWhole: Bool,
         _ edit: inout IndexEdit, _ findings: inout Findings
-    ) throws(Fault) {
+    ) throws(Failure) {
         findings.records += isWhole ? 1 : 0
         findings.torn += isWhole ? 0 : 1
-        try Fault.onIndex { () throws(StoreFault) in
+        try Failure.onIndex { () throws(StoreError) in
             let known = ScanDecision.Known(
                 try edit.place(of: record.name)?.position, beside: position)
             switch ScanDecision.action(for: isWhole ? .wholeRecord : .badRecord, known) {
@@ -217,7 +217,7 @@ struct SegmentScan {
     private func take(
         _ tombstones: SegmentFormat.Tombstones, at position: ChunkIndex.Position,
         _ edit: inout IndexEdit
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         try edit.wroteTombstones(at: position)
         for chunk in tombstones.chunks {
             let known = ScanDecision.Known(

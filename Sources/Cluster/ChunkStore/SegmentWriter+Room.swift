@@ -6,8 +6,8 @@ import Primitives
 extension SegmentWriter {
     /// Room is taken from the disk ahead of the records, in steps: an eighth of what the segment
     /// holds, within these bounds. Few steps, and little that is taken and not used.
-    static let leastStepBytes: UInt64 = 1 << 20
-    static let mostStepBytes: UInt64 = 16 << 20
+    static let minStepBytes: UInt64 = 1 << 20
+    static let maxStepBytes: UInt64 = 16 << 20
 
     enum Purpose { case chunk, tombstones }
 
@@ -23,12 +23,12 @@ extension SegmentWriter {
         }
 
         /// Whether this much can be taken; chunks leave the reserve alone.
-        mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws(WriteFault) -> Bool {
+        mutating func holds(_ bytes: UInt64, for purpose: Purpose) throws(WriteError) -> Bool {
             let free: UInt64
             if let known = self.freeBytes {
                 free = known
             } else {
-                free = try WriteFault.onFiles { () throws(FileFault) in
+                free = try WriteError.onFiles { () throws(FileError) in
                     try self.files.freeBytes()
                 }
             }
@@ -45,7 +45,7 @@ extension SegmentWriter {
     /// Sees to it that a record of this size can be appended; false when the disk is full.
     mutating func makeRoom(
         _ bytes: UInt64, for purpose: Purpose, _ room: inout Room, _ syncs: inout UInt64
-    ) throws(WriteFault) -> Bool {
+    ) throws(WriteError) -> Bool {
         if let current = self.current, current.offset > 0,
             current.offset + bytes > self.limits.segmentBytes
         {
@@ -72,19 +72,19 @@ extension SegmentWriter {
     /// How far the disk's room may reach once a record ends at `end`: first with what is taken
     /// ahead, then, where that does not fit, without.
     private func steps(to end: UInt64) -> [UInt64] {
-        let step = min(max(end / 8, Self.leastStepBytes), Self.mostStepBytes)
+        let step = min(max(end / 8, Self.minStepBytes), Self.maxStepBytes)
         let ahead = min(end + step, self.limits.segmentBytes)
         return ahead > end ? [ahead, end] : [end]
     }
 
     private mutating func begin(
         _ bytes: UInt64, for purpose: Purpose, _ room: inout Room
-    ) throws(WriteFault) -> Bool {
+    ) throws(WriteError) -> Bool {
         for allocated in self.steps(to: bytes) where try room.holds(allocated, for: purpose) {
             let number = self.nextSegment
             // Never tried twice: a file that was half made is left to the scan.
             self.nextSegment += 1
-            do throws(FileFault) {
+            do throws(FileError) {
                 let file = try self.files.create(number, bytes: allocated)
                 room.take(allocated)
                 self.current = Current(number: number, file: file, allocatedBytes: allocated)
@@ -98,12 +98,12 @@ extension SegmentWriter {
 
     private mutating func extend(
         _ bytes: UInt64, for purpose: Purpose, _ room: inout Room
-    ) throws(WriteFault) -> Bool {
+    ) throws(WriteError) -> Bool {
         guard let current = self.current else { return false }
         for end in self.steps(to: current.offset + bytes) {
             let more = end - current.allocatedBytes
             guard try room.holds(more, for: purpose) else { continue }
-            do throws(FileFault) {
+            do throws(FileError) {
                 try current.file.preallocate(current.allocatedBytes..<end)
                 room.take(more)
                 self.current?.allocatedBytes = end
@@ -117,9 +117,9 @@ extension SegmentWriter {
 
     /// The disk has nothing left: tombstones go where room was kept for them, so that deleting
     /// frees the disk when nothing else can.
-    private mutating func beginSpare() throws(WriteFault) -> Bool {
+    private mutating func beginSpare() throws(WriteError) -> Bool {
         let number = self.nextSegment
-        let adopted = try WriteFault.onFiles { () throws(FileFault) in
+        let adopted = try WriteError.onFiles { () throws(FileError) in
             try self.files.adoptSpare(number)
         }
         guard let adopted else { return false }
@@ -142,7 +142,7 @@ extension SegmentWriter {
 
     /// Writes a record behind the last, without a sync, and says where it stands. After a fault the
     /// next record overwrites what of this one was written.
-    mutating func append(_ piece: Piece) throws(FileFault) -> ChunkIndex.Place {
+    mutating func append(_ piece: Piece) throws(FileError) -> ChunkIndex.Place {
         guard let current = self.current else { brokenInvariant("there is room for a record") }
         let header = SegmentFormat.header(
             of: piece.record, segment: current.number, offset: current.offset)
@@ -162,7 +162,7 @@ extension SegmentWriter {
 
     mutating func append(
         _ tombstones: SegmentFormat.Tombstones
-    ) throws(FileFault) -> ChunkIndex.Position {
+    ) throws(FileError) -> ChunkIndex.Position {
         guard let current = self.current else { brokenInvariant("there is room for a record") }
         let record = SegmentFormat.record(
             of: tombstones, segment: current.number, offset: current.offset)
@@ -183,7 +183,7 @@ extension File {
     /// call; large pieces are not copied.
     fileprivate func write(
         _ header: [UInt8], pieces: [[UInt8]], at offset: UInt64
-    ) throws(FileFault) {
+    ) throws(FileError) {
         let copied = 128 << 10
         var head = header
         var rest = pieces[...]

@@ -43,7 +43,7 @@ struct SegmentWriter: Sendable {
         let body: [[UInt8]]
 
         /// Whether it is written from the buffer, past the system's cache.
-        var isLaidOut: Bool { self.record.recordBytes >= RecordBuffer.leastRecordBytes }
+        var isLaidOut: Bool { self.record.recordBytes >= RecordBuffer.minRecordBytes }
     }
 
     enum Job: Sendable {
@@ -83,19 +83,19 @@ struct SegmentWriter: Sendable {
     }
 
     /// A fault after which the disk's content is unknown.
-    enum WriteFault: Error {
+    enum WriteError: Error {
         case final(String)
 
         static func onFiles<Value>(
-            _ work: () throws(FileFault) -> Value
-        ) throws(WriteFault) -> Value {
-            do throws(FileFault) { return try work() } catch { throw .final("\(error)") }
+            _ work: () throws(FileError) -> Value
+        ) throws(WriteError) -> Value {
+            do throws(FileError) { return try work() } catch { throw .final("\(error)") }
         }
 
         static func onIndex<Value>(
-            _ work: () throws(StoreFault) -> Value
-        ) throws(WriteFault) -> Value {
-            do throws(StoreFault) { return try work() } catch { throw .final("index: \(error)") }
+            _ work: () throws(StoreError) -> Value
+        ) throws(WriteError) -> Value {
+            do throws(StoreError) { return try work() } catch { throw .final("index: \(error)") }
         }
     }
 
@@ -113,7 +113,7 @@ struct SegmentWriter: Sendable {
     /// Carries out a group of changes: writes, one sync, the index. Blocking.
     func commit(_ group: [Job]) -> Outcome {
         var result = Result(writer: self)
-        do throws(WriteFault) {
+        do throws(WriteError) {
             guard try result.writer.writeUnwritten() else {
                 result.answers = group.map { _ in .full }
                 return .done(result)
@@ -126,7 +126,7 @@ struct SegmentWriter: Sendable {
             guard !edit.isEmpty else { return .done(result) }
             // Without a current segment all that was written is in one that was ended, and synced.
             if let current = result.writer.current, result.writer.end != self.end {
-                try WriteFault.onFiles { () throws(FileFault) in try current.file.sync() }
+                try WriteError.onFiles { () throws(FileError) in try current.file.sync() }
                 result.syncs += 1
             }
             result.writer.unwritten = (edit.finished(result.writer.end), edit.totals)
@@ -145,9 +145,9 @@ struct SegmentWriter: Sendable {
     }
 
     /// False when the disk has no room for the rows.
-    private mutating func writeUnwritten() throws(WriteFault) -> Bool {
+    private mutating func writeUnwritten() throws(WriteError) -> Bool {
         guard let (rows, totals) = self.unwritten else { return true }
-        do throws(StoreFault) { try self.index.store.write(rows, .unlogged) } catch {
+        do throws(StoreError) { try self.index.store.write(rows, .unlogged) } catch {
             guard case .full = error else { throw .final("index: \(error)") }
             return false
         }
@@ -160,9 +160,9 @@ struct SegmentWriter: Sendable {
     /// tombstones are durable. The holes become durable in their turn.
     private mutating func writeUnwritten(
         behindRoomOf void: [ChunkIndex.Remains]
-    ) throws(WriteFault) -> Bool {
+    ) throws(WriteError) -> Bool {
         guard !void.isEmpty else { return false }
-        try WriteFault.onFiles { () throws(FileFault) in
+        try WriteError.onFiles { () throws(FileError) in
             for one in void {
                 try self.files.file(one.position.segment).punchHole(one.range)
             }
@@ -171,20 +171,20 @@ struct SegmentWriter: Sendable {
     }
 
     /// Ends the segment being written: all of it is synced and given its true size.
-    mutating func endSegment() throws(WriteFault) {
+    mutating func endSegment() throws(WriteError) {
         if let current = self.current {
-            try WriteFault.onFiles { () throws(FileFault) in
+            try WriteError.onFiles { () throws(FileError) in
                 try current.file.truncate(to: current.offset)
                 try current.file.sync()
             }
-            _ = try WriteFault.onIndex { () throws(StoreFault) in try self.index.flush() }
+            _ = try WriteError.onIndex { () throws(StoreError) in try self.index.flush() }
         }
         self.current = nil
     }
 
     /// Ends use of the writer in good order; says what went wrong when something did.
     mutating func close() -> String? {
-        do throws(WriteFault) {
+        do throws(WriteError) {
             _ = try self.writeUnwritten()
             try self.endSegment()
             return nil
@@ -199,28 +199,28 @@ struct SegmentWriter: Sendable {
 // MARK: - Jobs
 
 extension SegmentWriter.Result {
-    fileprivate typealias Fault = SegmentWriter.WriteFault
+    fileprivate typealias Failure = SegmentWriter.WriteError
 
     fileprivate mutating func carryOut(
         _ job: SegmentWriter.Job, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
+    ) throws(Failure) -> SegmentWriter.Answer {
         switch job {
         case .put(let piece): return try self.put(piece, &edit, &room)
         case .delete(let names, let time): return try self.delete(names, time, &edit, &room)
         case .move(let load): return try self.move(load, &edit, &room)
         case .gaveBack, .leave, .left:
-            return try Fault.onIndex { () throws(StoreFault) in try self.note(job, in: &edit) }
+            return try Failure.onIndex { () throws(StoreError) in try self.note(job, in: &edit) }
         }
     }
 
     private mutating func put(
         _ piece: SegmentWriter.Piece, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
+    ) throws(Failure) -> SegmentWriter.Answer {
         let record = piece.record
         if let bad = self.writer.firstMismatch(in: piece) {
             return .checksumMismatch(frame: UInt16(bad))
         }
-        let known = try Fault.onIndex { () throws(StoreFault) in try edit.place(of: record.name) }
+        let known = try Failure.onIndex { () throws(StoreError) in try edit.place(of: record.name) }
         if let known, let answer = self.answer(again: record, at: known) { return answer }
         return try self.write(piece, &edit, &room)
     }
@@ -231,7 +231,7 @@ extension SegmentWriter.Result {
     private func answer(
         again record: SegmentFormat.Record, at place: ChunkIndex.Place
     ) -> SegmentWriter.Answer? {
-        do throws(SegmentReader.Fault) {
+        do throws(SegmentReader.Failure) {
             // From the device: what only the system's cache has would be called durable here.
             let reader = SegmentReader(files: self.writer.files, readsDevice: true)
             guard try reader.isWhole(record.name, at: place) else { return nil }
@@ -242,7 +242,7 @@ extension SegmentWriter.Result {
         } catch {
             switch error {
             case .noRecord, .file(.notFound): return nil
-            case .file(let fault): return .device("\(fault)")
+            case .file(let failure): return .device("\(failure)")
             }
         }
     }
@@ -250,17 +250,17 @@ extension SegmentWriter.Result {
     /// Writes a chunk's record and makes it the one that is read.
     private mutating func write(
         _ piece: SegmentWriter.Piece, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
+    ) throws(Failure) -> SegmentWriter.Answer {
         let bytes = UInt64(piece.record.recordBytes)
         guard try self.writer.makeRoom(bytes, for: .chunk, &room, &self.syncs) else {
             return .full
         }
         let place: ChunkIndex.Place
-        do throws(FileFault) { place = try self.writer.append(piece) } catch {
+        do throws(FileError) { place = try self.writer.append(piece) } catch {
             if case .full = error { return .full }
             return .device("\(error)")
         }
-        try Fault.onIndex { () throws(StoreFault) in try edit.enter(piece.record.name, at: place) }
+        try Failure.onIndex { () throws(StoreError) in try edit.enter(piece.record.name, at: place) }
         return .done
     }
 
@@ -268,38 +268,38 @@ extension SegmentWriter.Result {
     private mutating func delete(
         _ names: [ChunkName], _ time: Timestamp, _ edit: inout IndexEdit,
         _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
-        var doomed: [SegmentFormat.Tombstones.Chunk] = []
-        try Fault.onIndex { () throws(StoreFault) in
+    ) throws(Failure) -> SegmentWriter.Answer {
+        var unreferenced: [SegmentFormat.Tombstones.Chunk] = []
+        try Failure.onIndex { () throws(StoreError) in
             for name in names {
                 guard let place = try edit.place(of: name) else { continue }
-                doomed.append(.init(name: name, slot: place.slot))
+                unreferenced.append(.init(name: name, slot: place.slot))
             }
         }
-        return try self.bury(doomed, time, &edit, &room)
+        return try self.bury(unreferenced, time, &edit, &room)
     }
 
     /// Writes tombstones, as many to a record as it holds.
     private mutating func bury(
         _ chunks: [SegmentFormat.Tombstones.Chunk], _ time: Timestamp, _ edit: inout IndexEdit,
         _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
+    ) throws(Failure) -> SegmentWriter.Answer {
         var rest = chunks[...]
         while !rest.isEmpty {
-            let part = Array(rest.prefix(SegmentFormat.mostTombstones))
+            let part = Array(rest.prefix(SegmentFormat.maxTombstones))
             rest = rest.dropFirst(part.count)
             let bytes = UInt64(SegmentFormat.alignment)
             guard try self.writer.makeRoom(bytes, for: .tombstones, &room, &self.syncs) else {
                 return .full
             }
             let position: ChunkIndex.Position
-            do throws(FileFault) {
+            do throws(FileError) {
                 position = try self.writer.append(.init(deletedAt: time, chunks: part))
             } catch {
                 if case .full = error { return .full }
                 return .device("\(error)")
             }
-            try Fault.onIndex { () throws(StoreFault) in
+            try Failure.onIndex { () throws(StoreError) in
                 try edit.wroteTombstones(at: position)
                 for chunk in part { try edit.remove(chunk.name) }
             }
@@ -313,9 +313,9 @@ extension SegmentWriter.Result {
     /// a whole; or the chunk was stored again, and its later record makes the earlier ones void.
     private mutating func move(
         _ load: SegmentCompaction.Load, _ edit: inout IndexEdit, _ room: inout SegmentWriter.Room
-    ) throws(Fault) -> SegmentWriter.Answer {
+    ) throws(Failure) -> SegmentWriter.Answer {
         for (piece, position) in load.pieces {
-            let place = try Fault.onIndex { () throws(StoreFault) in
+            let place = try Failure.onIndex { () throws(StoreError) in
                 try edit.place(of: piece.record.name)
             }
             // Deleted or written anew since it was read.
@@ -326,7 +326,7 @@ extension SegmentWriter.Result {
         }
         for tombstones in load.tombstones {
             var needed: [SegmentFormat.Tombstones.Chunk] = []
-            try Fault.onIndex { () throws(StoreFault) in
+            try Failure.onIndex { () throws(StoreError) in
                 for chunk in tombstones.chunks {
                     guard
                         try edit.place(of: chunk.name) == nil,
@@ -344,7 +344,7 @@ extension SegmentWriter.Result {
     /// What changes the index alone.
     private func note(
         _ job: SegmentWriter.Job, in edit: inout IndexEdit
-    ) throws(StoreFault) -> SegmentWriter.Answer {
+    ) throws(StoreError) -> SegmentWriter.Answer {
         switch job {
         case .gaveBack(let remains): try edit.gaveBack(remains)
         case .leave(let segment):

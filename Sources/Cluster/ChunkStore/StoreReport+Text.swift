@@ -1,7 +1,7 @@
-import Documents
+import Formats
 import Primitives
 
-/// What a person and a program read of a report.
+/// What a user and a program read of a report.
 extension StoreReport {
     /// A line for each count, then one for each bad chunk that is named.
     package var table: String {

@@ -19,7 +19,7 @@ package struct StoreReport: Equatable, Sendable {
     }
 
     /// Bad chunks that are named; all are counted.
-    package static let mostNamed = 1000
+    package static let maxNamed = 1000
 
     package var segments = 0
     /// Chunk records whose header holds.
@@ -58,7 +58,7 @@ package struct StoreReport: Equatable, Sendable {
     ) {
         self.badChunks += 1
         self.badFrames += frames.count
-        guard self.bad.count < Self.mostNamed else { return }
+        guard self.bad.count < Self.maxNamed else { return }
         self.bad.append(
             BadChunk(
                 name: name, segment: position.segment, offset: position.offset, frames: frames))

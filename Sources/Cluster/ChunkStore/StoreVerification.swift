@@ -9,12 +9,12 @@ import Primitives
 /// segments in both directions. Memory is bounded by what stands behind the index's watermark;
 /// without an index, by the number of chunks.
 package struct StoreVerification {
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case notAStore(directory: String)
         /// A node is running on it.
         case inUse(directory: String)
-        case file(FileFault)
-        case index(StoreFault)
+        case file(FileError)
+        case index(StoreError)
     }
 
     private let files: SegmentFiles
@@ -35,18 +35,18 @@ package struct StoreVerification {
     ///   - progress: called before each segment, with its position among so many.
     package static func run(
         _ directory: String, _ fileSystem: any FileSystem,
-        openIndex: (String, StoreOptions) throws(StoreFault) -> any OrderedStore,
+        openIndex: (String, StoreOptions) throws(StoreError) -> any OrderedStore,
         progress: (_ segment: Int, _ of: Int) -> Void = { _, _ in }
-    ) throws(Fault) -> StoreReport {
+    ) throws(Failure) -> StoreReport {
         let directory = try Self.store(in: directory, fileSystem)
         let lock = try Self.lock(directory, fileSystem)
         defer { lock?.close() }
-        let hasIndex = try Fault.onFiles { () throws(FileFault) in
+        let hasIndex = try Failure.onFiles { () throws(FileError) in
             let path = directory + "/index"
             guard try fileSystem.status(path) != nil else { return false }
             return try !fileSystem.list(path).isEmpty
         }
-        let store = try Fault.onIndex { () throws(StoreFault) in
+        let store = try Failure.onIndex { () throws(StoreError) in
             hasIndex
                 ? try openIndex(directory + "/index", ChunkIndex.options)
                 : try MemoryStoreFactory().open("index", ChunkIndex.options)
@@ -64,9 +64,9 @@ package struct StoreVerification {
 
     private static func store(
         in directory: String, _ files: any FileSystem
-    ) throws(Fault) -> String {
+    ) throws(Failure) -> String {
         for store in [directory + "/chunks", directory] {
-            let status = try Fault.onFiles { () throws(FileFault) in
+            let status = try Failure.onFiles { () throws(FileError) in
                 try files.status(store + "/segments")
             }
             if status?.isDirectory == true { return store }
@@ -77,29 +77,29 @@ package struct StoreVerification {
     /// The lock that a node on this store would hold; nil where no node has been yet.
     private static func lock(
         _ directory: String, _ files: any FileSystem
-    ) throws(Fault) -> (any File)? {
+    ) throws(Failure) -> (any File)? {
         let path = directory + "/lock"
-        let lock = try Fault.onFiles { () throws(FileFault) -> (any File)? in
+        let lock = try Failure.onFiles { () throws(FileError) -> (any File)? in
             try files.status(path) == nil ? nil : try files.open(path, .read)
         }
         guard let lock else { return nil }
-        let isFree = try Fault.onFiles { () throws(FileFault) in try lock.tryLock() }
+        let isFree = try Failure.onFiles { () throws(FileError) in try lock.tryLock() }
         if isFree { return lock }
         lock.close()
         throw .inUse(directory: directory)
     }
 
-    private init(_ files: SegmentFiles, _ index: ChunkIndex) throws(Fault) {
+    private init(_ files: SegmentFiles, _ index: ChunkIndex) throws(Failure) {
         self.files = files
         self.index = index
-        self.watermark = try Fault.onIndex { () throws(StoreFault) in try index.watermark() }
+        self.watermark = try Failure.onIndex { () throws(StoreError) in try index.watermark() }
     }
 
     /// First what stands behind the watermark: it decides over rows of what stands before.
-    private mutating func walkAll(_ progress: (Int, Int) -> Void) throws(Fault) {
-        let numbers = try Fault.onFiles { () throws(FileFault) in try self.files.numbers() }
+    private mutating func walkAll(_ progress: (Int, Int) -> Void) throws(Failure) {
+        let numbers = try Failure.onFiles { () throws(FileError) in try self.files.numbers() }
         let (index, watermark) = (self.index, self.watermark)
-        let known = try Fault.onIndex { () throws(StoreFault) in
+        let known = try Failure.onIndex { () throws(StoreError) in
             Set(try index.usages().filter { !$0.isLeaving }.map(\.segment))
         }
         let behind = numbers.filter { !known.contains($0) || $0 >= watermark.segment }
@@ -118,17 +118,17 @@ package struct StoreVerification {
     }
 }
 
-extension StoreVerification.Fault {
+extension StoreVerification.Failure {
     fileprivate static func onFiles<Value>(
-        _ work: () throws(FileFault) -> Value
+        _ work: () throws(FileError) -> Value
     ) throws(Self) -> Value {
-        do throws(FileFault) { return try work() } catch { throw .file(error) }
+        do throws(FileError) { return try work() } catch { throw .file(error) }
     }
 
     fileprivate static func onIndex<Value>(
-        _ work: () throws(StoreFault) -> Value
+        _ work: () throws(StoreError) -> Value
     ) throws(Self) -> Value {
-        do throws(StoreFault) { return try work() } catch { throw .index(error) }
+        do throws(StoreError) { return try work() } catch { throw .index(error) }
     }
 }
 
@@ -136,13 +136,13 @@ extension StoreVerification.Fault {
 
 extension StoreVerification {
     /// Takes what stands there as the next start will, by the same table.
-    private mutating func walkBehind(_ segment: UInt64, from start: UInt64) throws(Fault) {
+    private mutating func walkBehind(_ segment: UInt64, from start: UInt64) throws(Failure) {
         let files = self.files
-        var walk = try Fault.onFiles { () throws(FileFault) in
+        var walk = try Failure.onFiles { () throws(FileError) in
             try SegmentWalk(segment, in: files, from: start)
         }
         var torn: (name: ChunkName, position: ChunkIndex.Position, frames: [Int])?
-        while let (offset, header) = try Fault.onFiles({ () throws(FileFault) in try walk.next() })
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() })
         {
             if let bad = torn { self.report.isBad(bad.name, bad.position, frames: bad.frames) }
             torn = nil
@@ -180,10 +180,10 @@ extension StoreVerification {
 
     private func known(
         _ name: ChunkName, beside position: ChunkIndex.Position
-    ) throws(Fault) -> ScanDecision.Known {
+    ) throws(Failure) -> ScanDecision.Known {
         if let later = self.later[name] { return ScanDecision.Known(later, beside: position) }
         let index = self.index
-        let place = try Fault.onIndex { () throws(StoreFault) in try index.place(of: name) }
+        let place = try Failure.onIndex { () throws(StoreError) in try index.place(of: name) }
         return ScanDecision.Known(place?.position, beside: position)
     }
 
@@ -199,16 +199,16 @@ extension StoreVerification {
 
     private func badFrames(
         of record: SegmentFormat.Record, at position: ChunkIndex.Position
-    ) throws(Fault) -> [Int] {
+    ) throws(Failure) -> [Int] {
         let place = ChunkIndex.Place(record, position.segment, position.offset)
-        do throws(SegmentReader.Fault) {
+        do throws(SegmentReader.Failure) {
             let lengths = try SegmentReader(files: self.files)
                 .frames(0..<record.frames.count, of: record.name, at: place).lengths
             return lengths.indices.filter { lengths[$0] == 0 }
         } catch {
             switch error {
             case .noRecord: return Array(record.frames.indices)
-            case .file(let fault): throw .file(fault)
+            case .file(let failure): throw .file(failure)
             }
         }
     }
@@ -218,12 +218,12 @@ extension StoreVerification {
 
 extension StoreVerification {
     /// Every record has a row: the one it is read by, or that of its remains.
-    private mutating func walkBelow(_ segment: UInt64, upTo end: UInt64) throws(Fault) {
+    private mutating func walkBelow(_ segment: UInt64, upTo end: UInt64) throws(Failure) {
         let (files, index) = (self.files, self.index)
-        var walk = try Fault.onFiles { () throws(FileFault) in
+        var walk = try Failure.onFiles { () throws(FileError) in
             try SegmentWalk(segment, in: files)
         }
-        while let (offset, header) = try Fault.onFiles({ () throws(FileFault) in try walk.next() }),
+        while let (offset, header) = try Failure.onFiles({ () throws(FileError) in try walk.next() }),
             offset < end
         {
             walk.pass(header, at: offset)
@@ -232,7 +232,7 @@ extension StoreVerification {
             case .tombstones(let tombstones):
                 self.report.tombstones += tombstones.chunks.count
                 for chunk in tombstones.chunks {
-                    let place = try Fault.onIndex { () throws(StoreFault) in
+                    let place = try Failure.onIndex { () throws(StoreError) in
                         try index.place(of: chunk.name)
                     }
                     // Deleted here, and still in the index.
@@ -247,9 +247,9 @@ extension StoreVerification {
 
     private mutating func take(
         _ record: SegmentFormat.Record, at position: ChunkIndex.Position
-    ) throws(Fault) {
+    ) throws(Failure) {
         let index = self.index
-        let place = try Fault.onIndex { () throws(StoreFault) in try index.place(of: record.name) }
+        let place = try Failure.onIndex { () throws(StoreError) in try index.place(of: record.name) }
         if place?.position == position {
             self.rowsMet += 1
             guard self.later[record.name] == nil else {
@@ -261,14 +261,14 @@ extension StoreVerification {
             if !bad.isEmpty { self.report.isBad(record.name, position, frames: bad) }
             return
         }
-        let isKnown = try Fault.onIndex { () throws(StoreFault) in
+        let isKnown = try Failure.onIndex { () throws(StoreError) in
             try index.hasRemains(of: record.name, at: position)
         }
         if isKnown { self.report.void += 1 } else { self.report.rowsMissing += 1 }
     }
 
     /// Rows whose record was not met, if there are any.
-    private mutating func lookForSurplus() throws(Fault) {
+    private mutating func lookForSurplus() throws(Failure) {
         let (index, reader) = (self.index, SegmentReader(files: self.files))
         let page = 1000
         for isNaming in [false, true] {
@@ -276,7 +276,7 @@ extension StoreVerification {
             var rows = 0
             repeat {
                 let behind = last
-                let places = try Fault.onIndex { () throws(StoreFault) in
+                let places = try Failure.onIndex { () throws(StoreError) in
                     try index.places(behind: behind, limit: page)
                 }
                 rows += places.count
@@ -294,14 +294,14 @@ extension StoreVerification {
 
     private static func stands(
         _ name: ChunkName, _ place: ChunkIndex.Place, _ reader: SegmentReader
-    ) throws(Fault) -> Bool {
-        do throws(SegmentReader.Fault) {
+    ) throws(Failure) -> Bool {
+        do throws(SegmentReader.Failure) {
             _ = try reader.frames(0..<0, of: name, at: place)
             return true
         } catch {
             switch error {
             case .noRecord, .file(.notFound): return false
-            case .file(let fault): throw .file(fault)
+            case .file(let failure): throw .file(failure)
             }
         }
     }

@@ -47,12 +47,12 @@ package struct ClockFollower: Sendable {
 
     private func ask(_ voter: NodeID) async {
         let asked = self.environment.now
-        do throws(CallFault) {
+        do throws(CallError) {
             let response = try await self.peers.call(
                 voter, PeerRequest(kind: MetaCallKind.clock, head: []),
                 deadline: asked + Self.callTimeout)
             let answered = self.environment.now
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 let answer = try ClockAnswer(decoding: response.head)
                 self.clock.heard(
                     from: voter, wall: answer.wall, roundTrip: answered - asked, at: answered)
@@ -75,7 +75,7 @@ package struct ClockAnswer: WireMessage, Equatable, Sendable {
         writer.write(UInt64(bitPattern: self.wall.milliseconds))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.wall = Timestamp(milliseconds: Int64(bitPattern: try reader.read()))

@@ -7,9 +7,9 @@ extension ClusterClient {
     /// Every bucket of an owner, in the order of their names.
     package func buckets(
         of owner: OwnerID, deadline: Instant
-    ) async throws(ClusterFault) -> [Bucket] {
+    ) async throws(ClusterError) -> [Bucket] {
         let buckets = try await self.gather(deadline: deadline) {
-            (group, last: Bucket?) async throws(ClusterFault) in
+            (group, last: Bucket?) async throws(ClusterError) in
             let list = ListBuckets(owner: owner, after: last?.name)
             let answer = try await self.query(
                 BucketsQuery(list), in: group, freshness: .linearizable, deadline: deadline)
@@ -24,16 +24,16 @@ extension ClusterClient {
 
     /// The drive whose quota an owner's buckets count against, or `nil` if the owner has none.
     package func ownDrive(
-        of owner: PersonName, deadline: Instant
-    ) async throws(ClusterFault) -> DriveUse? {
-        guard !PersonName.reserved.contains(owner.text) else { return nil }
+        of owner: UserName, deadline: Instant
+    ) async throws(ClusterError) -> DriveUse? {
+        guard !UserName.reserved.contains(owner.text) else { return nil }
         return try await self.query(DriveQuery(owner.drive, for: owner), deadline: deadline).found
     }
 
     /// Every access key, without its secret, in the order of owners and identities.
-    package func accessKeys(deadline: Instant) async throws(ClusterFault) -> [AccessKey] {
+    package func accessKeys(deadline: Instant) async throws(ClusterError) -> [AccessKey] {
         let keys = try await self.gather(deadline: deadline) {
-            (group, last: AccessKey?) async throws(ClusterFault) in
+            (group, last: AccessKey?) async throws(ClusterError) in
             let list = ListAccessKeys(after: last?.id)
             let answer = try await self.query(
                 AccessKeysQuery(list), in: group, freshness: .linearizable, deadline: deadline)
@@ -47,34 +47,34 @@ extension ClusterClient {
     }
 
     /// The user who is this owner, or `nil` if the owner is no user.
-    package func person(_ owner: OwnerID, deadline: Instant) async throws(ClusterFault) -> Person? {
+    package func user(_ owner: OwnerID, deadline: Instant) async throws(ClusterError) -> User? {
         // Nobody can be called by a reserved name, such as that of the first key's owner.
-        guard !PersonName.reserved.contains(owner.text), let name = PersonName(owner.text) else {
+        guard !UserName.reserved.contains(owner.text), let name = UserName(owner.text) else {
             return nil
         }
-        return try await self.query(PersonQuery(name), deadline: deadline).found
+        return try await self.query(UserQuery(name), deadline: deadline).found
     }
 
-    /// Every person, in the order of their names, without what proves their passwords.
-    package func people(deadline: Instant) async throws(ClusterFault) -> [Person] {
-        let people = try await self.gather(deadline: deadline) {
-            (group, last: Person?) async throws(ClusterFault) in
-            let query = PeopleQuery(after: last?.name)
+    /// Every user, in the order of their names, without what proves their passwords.
+    package func users(deadline: Instant) async throws(ClusterError) -> [User] {
+        let users = try await self.gather(deadline: deadline) {
+            (group, last: User?) async throws(ClusterError) in
+            let query = UsersQuery(after: last?.name)
             let answer = try await self.query(
                 query, in: group, freshness: .linearizable, deadline: deadline)
             guard let page = answer.found else {
-                throw .malformed("listing people gave \(answer)")
+                throw .malformed("listing users gave \(answer)")
             }
             return GroupPage(
-                rows: page.people, slots: page.slots, isLast: page.people.count < query.limit)
+                rows: page.users, slots: page.slots, isLast: page.users.count < query.limit)
         }
-        return people.sorted { $0.name < $1.name }
+        return users.sorted { $0.name < $1.name }
     }
 
     /// Every team, in the order of their names.
-    package func teams(deadline: Instant) async throws(ClusterFault) -> [Team] {
+    package func teams(deadline: Instant) async throws(ClusterError) -> [Team] {
         let teams = try await self.gather(deadline: deadline) {
-            (group, last: Team?) async throws(ClusterFault) in
+            (group, last: Team?) async throws(ClusterError) in
             let query = TeamsQuery(after: last?.name)
             let answer = try await self.query(
                 query, in: group, freshness: .linearizable, deadline: deadline)
@@ -100,8 +100,8 @@ extension ClusterClient {
     /// which slots it answered for, and the whole is asked again unless they are all slots, each once.
     private func gather<Row>(
         deadline: Instant,
-        _ ask: (GroupID, Row?) async throws(ClusterFault) -> GroupPage<Row>
-    ) async throws(ClusterFault) -> [Row] {
+        _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
+    ) async throws(ClusterError) -> [Row] {
         while true {
             if let all = try await self.gatherOnce(ask) { return all }
             try await self.slotMoved(deadline: deadline)
@@ -110,8 +110,8 @@ extension ClusterClient {
 
     /// Nil where slots moved meanwhile.
     private func gatherOnce<Row>(
-        _ ask: (GroupID, Row?) async throws(ClusterFault) -> GroupPage<Row>
-    ) async throws(ClusterFault) -> [Row]? {
+        _ ask: (GroupID, Row?) async throws(ClusterError) -> GroupPage<Row>
+    ) async throws(ClusterError) -> [Row]? {
         let asked = self.allSlots
         var found: [Row] = []
         var answered = SlotTally()

@@ -11,7 +11,7 @@ extension ClusterClient {
     /// What the group that owns a chunk's slot knows of the chunk.
     package func state(
         of chunk: ChunkKey, deadline: Instant
-    ) async throws(ClusterFault) -> ChunkState {
+    ) async throws(ClusterError) -> ChunkState {
         while true {
             let group = try await self.owner(of: chunk.slot, deadline: deadline)
             let answer = try await self.query(
@@ -28,18 +28,18 @@ extension ClusterClient {
     /// What a store says of itself; nil where it does not answer.
     package func storeStatus(of node: NodeID, by deadline: Instant) async -> StoreStatus? {
         let response: PeerResponse
-        do throws(CallFault) {
+        do throws(CallError) {
             response = try await self.peers.call(
                 node, PeerRequest(kind: StoreCallKind.status, head: []), deadline: deadline)
         } catch { return nil }
-        do throws(FormatFault) { return try StoreStatus(decoding: response.head) } catch {
+        do throws(FormatError) { return try StoreStatus(decoding: response.head) } catch {
             return nil
         }
     }
 
     /// Whether a node's process responds to a call by the deadline, whatever its roles.
     package func responds(_ node: NodeID, by deadline: Instant) async -> Bool {
-        do throws(CallFault) {
+        do throws(CallError) {
             _ = try await self.peers.call(
                 node, PeerRequest(kind: StoreCallKind.status, head: []), deadline: deadline)
             return true
@@ -53,7 +53,7 @@ extension ClusterClient {
     /// group, or chunks of many slots.
     package func propose<Asked: Command>(
         _ command: Asked, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> Result<Asked.Outcome, CommandRefusal> {
+    ) async throws(ClusterError) -> Result<Asked.Outcome, CommandRefusal> {
         let result = try await self.propose(AnyCommand(command), in: group, deadline: deadline)
         do throws(CommandRefusal) { return .success(try result.outcome(of: Asked.self)) } catch {
             return .failure(error)
@@ -63,7 +63,7 @@ extension ClusterClient {
     /// The same for a command whose type is not known here.
     package func propose(
         _ command: AnyCommand, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> CommandResult {
+    ) async throws(ClusterError) -> CommandResult {
         invariant(command.mayRepeat, "without an identity only what may be repeated is sent")
         self.counters.commands.add()
         return try await self.decide(

@@ -13,7 +13,7 @@ extension ClusterClient {
     /// How far a group had committed, confirmed after this call began.
     package func readIndex(
         of group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> LogIndex {
+    ) async throws(ClusterError) -> LogIndex {
         self.counters.readIndexes.add()
         let head = ReadIndexRequest(group: group).encoded
         return try await self.askLeader(
@@ -29,11 +29,11 @@ extension ClusterClient {
     /// What a replica says of the entries behind `after`.
     package func follow(
         _ group: GroupID, after: LogIndex, at node: NodeID, deadline: Instant
-    ) async throws(CallFault) -> FollowAnswer {
+    ) async throws(CallError) -> FollowAnswer {
         let head = FollowRequest(group: group, after: after).encoded
         let response = try await self.peers.call(
             node, PeerRequest(kind: MetaCallKind.follow, head: head), deadline: deadline)
-        do throws(FormatFault) { return try FollowAnswer(decoding: response.fittedMessage) } catch {
+        do throws(FormatError) { return try FollowAnswer(decoding: response.fittedMessage) } catch {
             throw .malformed(error)
         }
     }
@@ -54,7 +54,7 @@ extension ClusterClient {
     /// Asks whoever leads the group, and says which index the state had applied, or more.
     package func queryLeader(
         _ query: AnyQuery, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> (answer: CatalogAnswer, applied: LogIndex) {
+    ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         try await self.answer(to: query, in: group, freshness: .linearizable, deadline: deadline)
     }
 

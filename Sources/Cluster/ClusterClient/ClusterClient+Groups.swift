@@ -20,7 +20,7 @@ extension ClusterClient {
     /// - Throws: `.outcomeUnknown` when the command may have been applied and no node could say.
     package func submit<Asked: Command>(
         _ command: Asked, deadline: Instant
-    ) async throws(ClusterFault) -> Asked.Outcome {
+    ) async throws(ClusterError) -> Asked.Outcome {
         let result = try await self.submit(AnyCommand(command), deadline: deadline)
         do throws(CommandRefusal) { return try result.outcome(of: Asked.self) } catch {
             throw .malformed("a command was refused: \(error)")
@@ -30,7 +30,7 @@ extension ClusterClient {
     /// The same for a command whose type is not known here.
     package func submit(
         _ command: AnyCommand, deadline: Instant
-    ) async throws(ClusterFault) -> CommandResult {
+    ) async throws(ClusterError) -> CommandResult {
         invariant(command.slot != nil, "a command for a whole group names the group")
         let slot = command.slot ?? Slot(rawValue: 0)
         self.counters.commands.add()
@@ -46,7 +46,7 @@ extension ClusterClient {
     /// Has a command decided that may be repeated. Processes without a role have no session.
     package func submitWithoutSession<Asked: Command>(
         _ command: Asked, deadline: Instant
-    ) async throws(ClusterFault) -> Asked.Outcome {
+    ) async throws(ClusterError) -> Asked.Outcome {
         while true {
             var group = GroupID.system
             if let slot = command.slot {
@@ -63,7 +63,7 @@ extension ClusterClient {
 
     private func submit(
         _ operation: AnyCommand, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> CommandResult {
+    ) async throws(ClusterError) -> CommandResult {
         while true {
             let identity = try await self.beginCommand(in: group, deadline: deadline)
             defer { self.state.withLock { $0.windows[group]?.end(identity) } }
@@ -81,7 +81,7 @@ extension ClusterClient {
 
     private func beginCommand(
         in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> CommandIdentity {
+    ) async throws(ClusterError) -> CommandIdentity {
         while true {
             guard let incarnation = self.incarnation else {
                 throw .unavailable("this node has no incarnation yet")
@@ -99,7 +99,7 @@ extension ClusterClient {
 
     private func openSession(
         _ session: SessionID, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) {
+    ) async throws(ClusterError) {
         defer { self.state.withLock { $0.windows[group]?.openingFailed() } }
         let command = CatalogCommand(OpenSession(session))
         let decision = try await self.decide(command, in: group, deadline: deadline)
@@ -122,13 +122,13 @@ extension ClusterClient {
     ///   it does not matter whether it ran, and the fault says why nothing was heard.
     func decide(
         _ command: CatalogCommand, in group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> Decision {
+    ) async throws(ClusterError) -> Decision {
         let head = ProposeRequest(group: group, commands: [command.encoded]).encoded
         let request = PeerRequest(kind: MetaCallKind.propose, head: head)
         let isRepeatable = command.identity != nil || command.operation.mayRepeat
         invariant(isRepeatable, "a command without an identity may be applied twice")
         var mayHaveRun = false
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let result = try await self.askLeader(of: group, request, deadline: deadline) {
                 (answer: ProposeAnswer) in
                 switch answer {
@@ -136,8 +136,8 @@ extension ClusterClient {
                     results.first.map { .answer($0) } ?? .malformed("no result")
                 case .refused(let refusal): .refused(refusal)
                 }
-            } onFault: { fault in
-                mayHaveRun = mayHaveRun || Self.mayHaveRun(fault)
+            } onError: { failure in
+                mayHaveRun = mayHaveRun || Self.mayHaveRun(failure)
             }
             return Decision(result: result, mayHaveRunBefore: mayHaveRun)
         } catch {
@@ -153,19 +153,19 @@ extension ClusterClient {
 
     /// Whether a proposal that ended so may be in a log. A refused call was refused before that,
     /// unless the code says otherwise.
-    private static func mayHaveRun(_ fault: CallFault) -> Bool {
-        switch fault {
+    private static func mayHaveRun(_ error: CallError) -> Bool {
+        switch error {
         case .refused(let code, _): code == MetaCallRefusal.outcomeUnknown
         case .unreachable, .deadlineExceeded, .connectionLost, .overloaded, .cancelled,
             .shuttingDown, .malformed, .tooLarge:
-            fault.mayHaveRun
+            error.mayHaveRun
         }
     }
 
     /// Asks the group that owns the query's slot.
     package func query(
         _ query: AnyQuery, freshness: Freshness = .linearizable, deadline: Instant
-    ) async throws(ClusterFault) -> CatalogAnswer {
+    ) async throws(ClusterError) -> CatalogAnswer {
         invariant(query.slot != nil, "what concerns a whole group names the group")
         let slot = query.slot ?? Slot(rawValue: 0)
         while true {
@@ -180,7 +180,7 @@ extension ClusterClient {
     /// The same for a query that has a type of its own.
     package func query<Asked: Query>(
         _ query: Asked, freshness: Freshness = .linearizable, deadline: Instant
-    ) async throws(ClusterFault) -> QueryResult<Asked.Answer> {
+    ) async throws(ClusterError) -> QueryResult<Asked.Answer> {
         let answer = try await self.query(
             AnyQuery(query), freshness: freshness, deadline: deadline)
         guard let result = answer.result(of: Asked.self) else {
@@ -192,7 +192,7 @@ extension ClusterClient {
     /// Asks the leader of one group.
     package func query<Asked: Query>(
         _ query: Asked, in group: GroupID, freshness: Freshness, deadline: Instant
-    ) async throws(ClusterFault) -> QueryResult<Asked.Answer> {
+    ) async throws(ClusterError) -> QueryResult<Asked.Answer> {
         let answer = try await self.query(
             AnyQuery(query), in: group, freshness: freshness, deadline: deadline)
         guard let result = answer.result(of: Asked.self) else {
@@ -202,7 +202,7 @@ extension ClusterClient {
     }
 
     /// The group that owns a slot, by the table; asks for a table when there is none.
-    package func owner(of slot: Slot, deadline: Instant) async throws(ClusterFault) -> GroupID {
+    package func owner(of slot: Slot, deadline: Instant) async throws(ClusterError) -> GroupID {
         while true {
             if let group = self.group(owning: slot) { return group }
             try await self.pause(before: deadline)
@@ -212,7 +212,7 @@ extension ClusterClient {
 
     /// A group said that a slot is not its own: looks for a newer table. Of all who hear that at once
     /// one looks, and the others find what it found.
-    package func slotMoved(deadline: Instant) async throws(ClusterFault) {
+    package func slotMoved(deadline: Instant) async throws(ClusterError) {
         self.counters.staleSlots.add()
         try await self.pause(before: deadline)
         let now = self.environment.now
@@ -230,7 +230,7 @@ extension ClusterClient {
     /// Asks whoever leads one group.
     package func query(
         _ query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
-    ) async throws(ClusterFault) -> CatalogAnswer {
+    ) async throws(ClusterError) -> CatalogAnswer {
         try await self.answer(to: query, in: group, freshness: freshness, deadline: deadline)
             .answer
     }
@@ -238,7 +238,7 @@ extension ClusterClient {
     /// Asks whoever leads one group, and says what its state had applied.
     func answer(
         to query: AnyQuery, in group: GroupID, freshness: Freshness, deadline: Instant
-    ) async throws(ClusterFault) -> (answer: CatalogAnswer, applied: LogIndex) {
+    ) async throws(ClusterError) -> (answer: CatalogAnswer, applied: LogIndex) {
         self.counters.queries.add()
         let head = QueryRequest(group: group, freshness: freshness, query: query).encoded
         return try await self.askLeader(
@@ -263,8 +263,8 @@ extension ClusterClient {
     /// its leader or the deadline comes.
     func askLeader<Answer: WireMessage, Value>(
         of group: GroupID, _ request: PeerRequest, deadline: Instant,
-        _ read: (Answer) -> LeaderReply<Value>, onFault: (CallFault) -> Void = { _ in }
-    ) async throws(ClusterFault) -> Value {
+        _ read: (Answer) -> LeaderReply<Value>, onError: (CallError) -> Void = { _ in }
+    ) async throws(ClusterError) -> Value {
         var attempts = 0
         while true {
             let now = self.environment.now
@@ -273,11 +273,11 @@ extension ClusterClient {
             attempts += 1
             if attempts > 1 { self.counters.retries.add() }
             let response: PeerResponse
-            do throws(CallFault) {
+            do throws(CallError) {
                 response = try await self.peers.call(
                     node, request, deadline: min(deadline, now + self.settings.attemptTimeout))
             } catch {
-                onFault(error)
+                onError(error)
                 let later = self.environment.now
                 self.state.withLock { state in
                     // A caller who had less time than an attempt may take proves nothing.
@@ -293,9 +293,9 @@ extension ClusterClient {
                 continue
             }
             let answer: Answer
-            do throws(FormatFault) { answer = try Answer(decoding: response.fittedMessage) } catch {
+            do throws(FormatError) { answer = try Answer(decoding: response.fittedMessage) } catch {
                 // The call ran; only its answer is lost.
-                onFault(.malformed(error))
+                onError(.malformed(error))
                 throw .malformed("node \(node) answered what cannot be read: \(error)")
             }
             switch read(answer) {
@@ -303,7 +303,7 @@ extension ClusterClient {
                 self.state.withLock { $0.routes.answered(node, for: group) }
                 return value
             case .malformed(let reason):
-                onFault(.malformed(.invalid(field: "answer", offset: 0)))
+                onError(.malformed(.invalid(field: "answer", offset: 0)))
                 throw .malformed(reason)
             case .refused(.notLeader(let hint)):
                 let isFollowed = self.state.withLock {

@@ -11,7 +11,7 @@ extension ClusterClient {
     /// is no such key, or it is disabled.
     package func signingKey(
         of accessKey: AccessKeyID, scope: SigV4Scope, deadline: Instant
-    ) async throws(ClusterFault) -> (AccessKey, SigV4SigningKey)? {
+    ) async throws(ClusterError) -> (AccessKey, SigV4SigningKey)? {
         try await self.askOwner(of: accessKey.slot, MetaCallKind.signingKey, deadline: deadline) {
             SigningKeyRequest(group: $0, accessKey: accessKey, scope: scope)
         } _: { (answer: SigningKeyAnswer) -> OwnerReply<(AccessKey, SigV4SigningKey)?> in
@@ -27,7 +27,7 @@ extension ClusterClient {
     /// Whether `signature` is an access key's over `text`, by HMAC with SHA-1.
     package func sigV2Proof(
         of accessKey: AccessKeyID, over text: [UInt8], signature: [UInt8], deadline: Instant
-    ) async throws(ClusterFault) -> SigV2Proof {
+    ) async throws(ClusterError) -> SigV2Proof {
         try await self.askOwner(of: accessKey.slot, MetaCallKind.sigV2Proof, deadline: deadline) {
             SigV2ProofRequest(group: $0, accessKey: accessKey, text: text, signature: signature)
         } _: { (answer: SigV2ProofAnswer) -> OwnerReply<SigV2Proof> in
@@ -44,7 +44,7 @@ extension ClusterClient {
     /// A bucket with its key, for a request that was authorised; nil when there is no such bucket.
     package func bucketWithKey(
         _ name: BucketName, deadline: Instant
-    ) async throws(ClusterFault) -> (bucket: Bucket, key: [UInt8])? {
+    ) async throws(ClusterError) -> (bucket: Bucket, key: [UInt8])? {
         try await self.askOwner(of: name.slot, MetaCallKind.bucketKey, deadline: deadline) {
             BucketKeyRequest(group: $0, bucket: name)
         } _: { (answer: BucketKeyAnswer) -> OwnerReply<(bucket: Bucket, key: [UInt8])?> in
@@ -60,7 +60,7 @@ extension ClusterClient {
     /// A fresh key for a bucket, wrapped by the master key in force.
     package func makeBucketKey(
         for bucket: BucketName, deadline: Instant
-    ) async throws(ClusterFault) -> WrappedKey {
+    ) async throws(ClusterError) -> WrappedKey {
         let head = MakeBucketKeyRequest(bucket: bucket).encoded
         return try await self.askLeader(
             of: .system, PeerRequest(kind: MetaCallKind.makeBucketKey, head: head),
@@ -74,7 +74,7 @@ extension ClusterClient {
     }
 
     /// The keys that links are checked by, without what they are made with.
-    package func linkKeys(deadline: Instant) async throws(ClusterFault) -> [LinkKey] {
+    package func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey] {
         let answer = try await self.query(
             LinkKeysQuery(), in: .system, freshness: .linearizable, deadline: deadline)
         guard let keys = answer.found else {
@@ -86,7 +86,7 @@ extension ClusterClient {
     /// The URL parameters of a link that allows what the policy says.
     package func signLink(
         _ policy: LinkPolicy, deadline: Instant
-    ) async throws(ClusterFault) -> SignLinkAnswer {
+    ) async throws(ClusterError) -> SignLinkAnswer {
         let head = SignLinkRequest(policy: policy).encoded
         return try await self.askLeader(
             of: .system, PeerRequest(kind: MetaCallKind.signLink, head: head), deadline: deadline
@@ -103,7 +103,7 @@ extension ClusterClient {
     func askOwner<Answer: WireMessage, Value>(
         of slot: Slot, _ kind: UInt16, deadline: Instant,
         _ request: (GroupID) -> any WireMessage, _ read: (Answer) -> OwnerReply<Value>
-    ) async throws(ClusterFault) -> Value {
+    ) async throws(ClusterError) -> Value {
         while true {
             let group = try await self.owner(of: slot, deadline: deadline)
             let answer = try await self.askLeader(

@@ -71,7 +71,7 @@ package final class ClusterClient: Sendable {
     package var incarnation: UInt64? { self.state.withLock { $0.incarnation } }
 
     /// A name for a new chunk, never given before.
-    package func makeChunkName() throws(ClusterFault) -> ChunkName {
+    package func makeChunkName() throws(ClusterError) -> ChunkName {
         let name = self.state.withLock { state -> ChunkName? in
             guard let incarnation = state.incarnation else { return nil }
             defer { state.nextChunk += 1 }
@@ -145,9 +145,9 @@ package final class ClusterClient: Sendable {
 
     /// Gets an incarnation, the layout and the group table from group 0, trying until it has them,
     /// and then keeps the tables fresh in the background.
-    package func start() async throws(ClusterFault) {
+    package func start() async throws(ClusterError) {
         while true {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 try await self.refreshTables(by: self.callDeadline)
                 try await self.obtainIncarnation()
                 break
@@ -161,7 +161,7 @@ package final class ClusterClient: Sendable {
         self.loop.spawn {
             while true {
                 do { try await self.loop.sleep(for: self.settings.refreshPeriod) } catch { return }
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     try await self.refreshTables(.led, by: self.callDeadline)
                 } catch {
                     self.counters.refreshesFailed.add()
@@ -174,7 +174,7 @@ package final class ClusterClient: Sendable {
     /// Asks any replica of group 0 what it knows. Its leader may have come while this process was away,
     /// or could not be heard: only from the others can be learnt where it is.
     private func learnFromAnybody() async {
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             try await self.refreshTables(
                 .local, by: self.environment.now + self.settings.attemptTimeout)
         } catch {
@@ -182,7 +182,7 @@ package final class ClusterClient: Sendable {
         }
     }
 
-    private func obtainIncarnation() async throws(ClusterFault) {
+    private func obtainIncarnation() async throws(ClusterError) {
         let command = CatalogCommand(AllocateIncarnation())
         let decision = try await self.decide(
             command, in: .system, deadline: self.callDeadline)
@@ -200,7 +200,7 @@ package final class ClusterClient: Sendable {
     /// - Parameter freshness: `.led` costs no round of group 0.
     package func refreshTables(
         _ freshness: Freshness = .linearizable, by deadline: Instant
-    ) async throws(ClusterFault) {
+    ) async throws(ClusterError) {
         let known = self.state.withLock { state in
             TableVersions(
                 layout: state.layout?.version ?? .none,
@@ -237,7 +237,7 @@ package final class ClusterClient: Sendable {
     }
 
     /// A pause between two attempts, so that many who wait do not come back together.
-    func pause(before deadline: Instant) async throws(ClusterFault) {
+    func pause(before deadline: Instant) async throws(ClusterError) {
         let span = self.state.withLock { state in
             Duration.milliseconds(Int64.random(in: 5...40, using: &state.jitter))
         }

@@ -3,7 +3,7 @@ import ChunkProtocol
 import Placement
 import Primitives
 
-/// How a cluster is, as one of its nodes finds it: for the people who look after it.
+/// How a cluster is, as one of its nodes finds it: for the users who look after it.
 package struct ClusterOverview: Sendable {
     package struct Node: Sendable {
         package let id: NodeID
@@ -88,7 +88,7 @@ extension ClusterOverview {
         await withTaskGroup(of: RepairReport?.self) { group in
             for data in cluster.dataGroups {
                 group.addTask {
-                    do throws(ClusterFault) {
+                    do throws(ClusterError) {
                         return try await cluster.query(
                             RepairLedgerQuery(), in: data, freshness: .linearizable,
                             deadline: deadline

@@ -20,7 +20,7 @@ package struct FollowRequest: WireMessage, Equatable {
         writer.write(self.after.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.group = GroupID(try reader.read())
@@ -46,7 +46,7 @@ package enum FollowAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .news(try InvalidationNews(from: &reader))
         case 2: self = .nothing
@@ -67,7 +67,7 @@ package struct ReadIndexRequest: WireMessage, Equatable {
         writer.write(self.group.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.group = GroupID(try reader.read())
@@ -89,7 +89,7 @@ package enum ReadIndexAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .index(LogIndex(try reader.read()))
         case 2: self = .refused(try GroupRefusal(from: &reader))

@@ -19,14 +19,14 @@ package struct MakeCredentialRequest: WireMessage, Equatable {
         case .linkKey(let id):
             writer.write(UInt8(2))
             writer.writeString(id)
-        case .secondFactor(let person, let secret):
+        case .twoFactor(let user, let secret):
             writer.write(UInt8(3))
-            person.encode(into: &writer)
+            user.encode(into: &writer)
             writer.writeBytes(secret)
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         let at = reader.offset
         switch try reader.read(UInt8.self) {
@@ -36,9 +36,9 @@ package struct MakeCredentialRequest: WireMessage, Equatable {
                 id: try reader.readString(
                     field: "link key", limit: CatalogLimits.linkKeyIDBytes.upperBound))
         case 3:
-            let person = try PersonName(from: &reader)
-            self.credential = .secondFactor(
-                person, secret: Array(try reader.readBytes(field: "secret", limit: 64)))
+            let user = try UserName(from: &reader)
+            self.credential = .twoFactor(
+                user, secret: Array(try reader.readBytes(field: "secret", limit: 64)))
         default: throw .invalid(field: "credential", offset: at)
         }
     }
@@ -49,8 +49,8 @@ package enum NewCredential: Equatable, Sendable {
     case accessKey(AccessKeyID)
     /// A pair for Ed25519.
     case linkKey(id: String)
-    /// The secret is known already: the person's app has shown that it has it.
-    case secondFactor(PersonName, secret: [UInt8])
+    /// The secret is known already: the user's app has shown that it has it.
+    case twoFactor(UserName, secret: [UInt8])
 }
 
 package struct MadeCredential: Equatable, Sendable {
@@ -81,7 +81,7 @@ package enum MakeCredentialAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:
@@ -100,7 +100,7 @@ package enum MakeCredentialAnswer: WireMessage, Equatable {
 extension ClusterClient {
     package func make(
         _ credential: NewCredential, deadline: Instant
-    ) async throws(ClusterFault) -> MadeCredential {
+    ) async throws(ClusterError) -> MadeCredential {
         let head = MakeCredentialRequest(credential).encoded
         return try await self.askLeader(
             of: .system, PeerRequest(kind: MetaCallKind.makeCredential, head: head),

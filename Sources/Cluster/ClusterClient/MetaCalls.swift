@@ -39,7 +39,7 @@ package enum MetaCallRefusal {
 /// Asks a group's leader to have commands decided. The commands travel as bytes: the leader puts
 /// them into an entry without reading them again.
 package struct ProposeRequest: WireMessage, Equatable {
-    package static let mostCommands = 1024
+    package static let maxCommands = 1024
     package let group: GroupID
     /// Each one a `CatalogCommand`, encoded.
     package let commands: [[UInt8]]
@@ -55,13 +55,13 @@ package struct ProposeRequest: WireMessage, Equatable {
         writer.writeArray(self.commands) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.group = GroupID(try reader.read())
         self.commands = try reader.readArray(
-            field: "commands", limit: Self.mostCommands
-        ) { reader throws(FormatFault) in Array(try reader.readBytes(field: "command")) }
+            field: "commands", limit: Self.maxCommands
+        ) { reader throws(FormatError) in Array(try reader.readBytes(field: "command")) }
     }
 }
 
@@ -90,11 +90,11 @@ package enum GroupRefusal: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             self = .notLeader(
-                hint: try reader.readOptional { reader throws(FormatFault) in
+                hint: try reader.readOptional { reader throws(FormatError) in
                     NodeID(try reader.read())
                 })
         case 2: self = .overloaded
@@ -123,14 +123,14 @@ package enum ProposeAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             let index = LogIndex(try reader.read())
             self = .applied(
                 at: index,
                 results: try CommandResult.readAll(
-                    from: &reader, limit: ProposeRequest.mostCommands))
+                    from: &reader, limit: ProposeRequest.maxCommands))
         case 2: self = .refused(try GroupRefusal(from: &reader))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
         }
@@ -198,7 +198,7 @@ package struct QueryRequest: WireMessage, Equatable {
         self.query.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.group = GroupID(try reader.read())
@@ -227,7 +227,7 @@ package enum QueryAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             let applied = LogIndex(try reader.read())

@@ -4,8 +4,8 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// Asks a group's leader to propose a command for a person. The leader checks the person's secret itself, so an edge
-/// can't use the rights of people who don't send it requests.
+/// Asks a group's leader to propose a command for a user. The leader checks the user's secret itself, so an edge
+/// can't use the rights of users who don't send it requests.
 package struct PersonalRequest: WireMessage, Equatable {
     package let group: GroupID
     /// A `PersonalSecret`.
@@ -28,7 +28,7 @@ package struct PersonalRequest: WireMessage, Equatable {
         writer.writeBytes(self.command)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.secret = try reader.readString(field: "secret", limit: Self.secretLimitBytes)
@@ -38,7 +38,7 @@ package struct PersonalRequest: WireMessage, Equatable {
 
 package enum PersonalAnswer: WireMessage, Equatable {
     case decided(ProposeAnswer)
-    /// The secret opens nothing any more, or its person may not ask for this.
+    /// The secret opens nothing any more, or its user may not ask for this.
     case forbidden
 
     package func encode(into writer: inout ByteWriter) {
@@ -50,7 +50,7 @@ package enum PersonalAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .decided(try ProposeAnswer(from: &reader))
         case 2: self = .forbidden
@@ -60,16 +60,16 @@ package enum PersonalAnswer: WireMessage, Equatable {
 }
 
 extension ClusterClient {
-    /// Has a command decided that only people with a right may ask for. The command must be one that may repeat, and
+    /// Has a command decided that only users with a right may ask for. The command must be one that may repeat, and
     /// one that belongs to a slot.
     ///
-    /// - Parameter secret: of the session or the invitation by which the person asks.
-    /// - Returns: nil where the person may not ask for it.
+    /// - Parameter secret: of the session or the invitation by which the user asks.
+    /// - Returns: nil where the user may not ask for it.
     package func submit<Asked: Command>(
         _ command: Asked, with secret: String, deadline: Instant
-    ) async throws(ClusterFault) -> Asked.Outcome? {
+    ) async throws(ClusterError) -> Asked.Outcome? {
         guard let slot = command.slot, Asked.rules.mayRepeat else {
-            brokenInvariant("\(Asked.self) can't be asked for by people")
+            brokenInvariant("\(Asked.self) can't be asked for by users")
         }
         let bytes = CatalogCommand(command).encoded
         return try await self.askOwner(
@@ -95,7 +95,7 @@ extension ClusterClient {
     }
 
     /// Has the recipient's group record a notice, and the drive's group forget it.
-    package func deliver(_ notice: ShareNotice, deadline: Instant) async throws(ClusterFault) {
+    package func deliver(_ notice: ShareNotice, deadline: Instant) async throws(ClusterError) {
         _ = try await self.submit(RecordShare(notice), deadline: deadline)
         _ = try await self.submit(ConfirmNotice(notice), deadline: deadline)
     }

@@ -24,7 +24,7 @@ package struct SigningKeyRequest: WireMessage, Equatable {
         writer.writeString(self.scope.region)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.accessKey = try AccessKeyID(from: &reader)
@@ -57,7 +57,7 @@ package enum SigningKeyAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             let accessKey = try AccessKey(from: &reader)
@@ -87,7 +87,7 @@ package struct BucketKeyRequest: WireMessage, Equatable {
         self.bucket.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.bucket = try BucketName(from: &reader)
@@ -116,7 +116,7 @@ package enum BucketKeyAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             let bucket = try Bucket(from: &reader)
@@ -139,7 +139,7 @@ package struct MakeBucketKeyRequest: WireMessage, Equatable {
         self.bucket.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.bucket = try BucketName(from: &reader)
     }
@@ -160,7 +160,7 @@ package enum MakeBucketKeyAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .made(try WrappedKey(from: &reader))
         case 2: self = .refused(try GroupRefusal(from: &reader))
@@ -179,7 +179,7 @@ package struct WrappedKey: WireMessage, Equatable {
         writer.writeBytes(self.bytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.bytes = Array(
             try reader.readBytes(field: "wrapped key", limit: CatalogLimits.wrappedBytes))
@@ -196,11 +196,11 @@ package struct HeldMasterKeys: WireMessage, Equatable {
         writer.writeArray(self.ids) { $0.writeRaw($1.bytes) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.ids = try reader.readArray(
             field: "master keys", limit: CatalogLimits.masterKeys
-        ) { reader throws(FormatFault) in
+        ) { reader throws(FormatError) in
             let at = reader.offset
             guard let id = MasterKeyID(bytes: Array(try reader.readRaw(MasterKeyID.sizeBytes)))
             else { throw .invalid(field: "master key", offset: at) }
@@ -221,7 +221,7 @@ package struct SignLinkRequest: WireMessage, Equatable {
         writer.writeBytes(self.policy.encoded())
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         let bytes = try reader.readBytes(field: "policy", limit: LinkPolicy.sizeLimitBytes)
         self.policy = try LinkPolicy(decoding: Array(bytes))
@@ -246,7 +246,7 @@ package enum SignLinkAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .signed(query: try reader.readString(field: "link", limit: 8192))
         case 2: self = .noKey
@@ -258,14 +258,14 @@ package enum SignLinkAnswer: WireMessage, Equatable {
 
 extension ByteReader {
     /// A key of 32 bytes behind its count.
-    fileprivate mutating func readKey(field: String) throws(FormatFault) -> [UInt8] {
+    fileprivate mutating func readKey(field: String) throws(FormatError) -> [UInt8] {
         let at = self.offset
         let key = Array(try self.readBytes(field: field, limit: 32))
         guard key.count == 32 else { throw .invalid(field: field, offset: at) }
         return key
     }
 
-    mutating func expectFirstVersion() throws(FormatFault) {
+    mutating func expectFirstVersion() throws(FormatError) {
         let version: UInt8 = try self.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
     }

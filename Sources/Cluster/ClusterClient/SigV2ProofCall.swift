@@ -30,7 +30,7 @@ package struct SigV2ProofRequest: WireMessage, Equatable {
         writer.writeBytes(self.signature)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.accessKey = try AccessKeyID(from: &reader)
@@ -64,7 +64,7 @@ package enum SigV2ProofAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .holds(try AccessKey(from: &reader))
         case 2: self = .differs

@@ -4,11 +4,11 @@ import PeerTransport
 import Primitives
 import Wire
 
-/// Asks the leader of a person's group to sign them in. The leader checks the password itself, so that no
+/// Asks the leader of a user's group to sign them in. The leader checks the password itself, so that no
 /// edge can make a session without one.
 package struct SignInRequest: WireMessage, Equatable {
     package let group: GroupID
-    package let person: PersonName
+    package let user: UserName
     /// What scrypt made of the password. Only its hash is stored.
     package let passwordKey: [UInt8]
     package let token: SessionToken
@@ -16,9 +16,9 @@ package struct SignInRequest: WireMessage, Equatable {
     package let lifetimeSeconds: UInt32
     /// The client's, by which guessing is slowed.
     package let address: String
-    /// Nil: the session may do everything that the person may do.
+    /// Nil: the session may do everything that the user may do.
     package var scope: AccessScope?
-    /// Of the person's second factor.
+    /// Of the user's second factor.
     package var code: String?
     /// See `SessionTerms.isReauthentication`.
     package var isReauthentication = false
@@ -26,11 +26,11 @@ package struct SignInRequest: WireMessage, Equatable {
     package static let codeLimitBytes = 64
 
     package init(
-        group: GroupID, person: PersonName, passwordKey: [UInt8], token: SessionToken,
+        group: GroupID, user: UserName, passwordKey: [UInt8], token: SessionToken,
         label: String, lifetimeSeconds: UInt32, address: String
     ) {
         self.group = group
-        self.person = person
+        self.user = user
         self.passwordKey = passwordKey
         self.token = token
         self.label = label
@@ -41,7 +41,7 @@ package struct SignInRequest: WireMessage, Equatable {
     package func encode(into writer: inout ByteWriter) {
         writer.write(UInt8(1))
         writer.write(self.group.rawValue)
-        self.person.encode(into: &writer)
+        self.user.encode(into: &writer)
         writer.writeBytes(self.passwordKey)
         self.token.encode(into: &writer)
         writer.writeString(self.label)
@@ -52,21 +52,21 @@ package struct SignInRequest: WireMessage, Equatable {
         writer.writeOptional(self.code) { $0.writeString($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
-        self.person = try PersonName(from: &reader)
+        self.user = try UserName(from: &reader)
         self.passwordKey = Array(try reader.readBytes(field: "password", limit: 32))
         self.token = try SessionToken(from: &reader)
-        self.label = try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes)
+        self.label = try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
         self.lifetimeSeconds = try reader.read()
         self.address = try reader.readString(
             field: "address", limit: CatalogLimits.addressBytes)
         self.isReauthentication = try reader.readBool()
-        self.scope = try reader.readOptional { (reader) throws(FormatFault) in
+        self.scope = try reader.readOptional { (reader) throws(FormatError) in
             try AccessScope(from: &reader)
         }
-        self.code = try reader.readOptional { (reader) throws(FormatFault) in
+        self.code = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readString(field: "code", limit: Self.codeLimitBytes)
         }
     }
@@ -74,13 +74,13 @@ package struct SignInRequest: WireMessage, Equatable {
 
 package enum SignInAnswer: WireMessage, Equatable {
     case signedIn
-    /// The password is wrong, or the person is disabled or unknown. Nobody learns which.
+    /// The password is wrong, or the user is disabled or unknown. Nobody learns which.
     case wrongPassword
     /// Too many wrong passwords came lately. The next one is looked at after this time.
     case tooManyAttempts(waitSeconds: UInt32)
     case slotNotOwned
     case refused(GroupRefusal)
-    /// The password is right. The person has a second factor, and the code is missing, wrong or used.
+    /// The password is right. The user has a second factor, and the code is missing, wrong or used.
     case codeNeeded
 
     package func encode(into writer: inout ByteWriter) {
@@ -98,7 +98,7 @@ package enum SignInAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .signedIn
         case 2: self = .wrongPassword
@@ -112,7 +112,7 @@ package enum SignInAnswer: WireMessage, Equatable {
 }
 
 extension ClusterClient {
-    /// What became of signing in, as the person's own group decided it.
+    /// What became of signing in, as the user's own group decided it.
     package enum SignIn: Equatable, Sendable {
         case signedIn
         case wrongPassword
@@ -120,12 +120,12 @@ extension ClusterClient {
         case codeNeeded
     }
 
-    /// - Parameter request: makes the request for the group that the person is in.
+    /// - Parameter request: makes the request for the group that the user is in.
     package func signIn(
-        _ person: PersonName, deadline: Instant, _ request: (GroupID) -> SignInRequest
-    ) async throws(ClusterFault) -> SignIn {
+        _ user: UserName, deadline: Instant, _ request: (GroupID) -> SignInRequest
+    ) async throws(ClusterError) -> SignIn {
         try await self.askOwner(
-            of: person.slot, MetaCallKind.signIn, deadline: deadline, { request($0) }
+            of: user.slot, MetaCallKind.signIn, deadline: deadline, { request($0) }
         ) { (answer: SignInAnswer) -> OwnerReply<SignIn> in
             switch answer {
             case .signedIn: .leader(.answer(.signedIn))

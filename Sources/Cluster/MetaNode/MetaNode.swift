@@ -131,9 +131,9 @@ package actor MetaNode {
         layout: @escaping @Sendable () -> Layout?,
         groupTable: @escaping @Sendable () -> GroupTable? = { nil }, clock: ClockView,
         registry: MetricsRegistry, logger: Logger
-    ) async throws(MetaFault) -> MetaNode {
+    ) async throws(MetaError) -> MetaNode {
         let opened = try await environment.blocking(.metadata) {
-            () throws(MetaFault) -> OpenedMeta in
+            () throws(MetaError) -> OpenedMeta in
             try OpenedMeta(settings, stores: stores, environment.files)
         }
         let services = MetaServices(
@@ -348,9 +348,9 @@ package actor MetaNode {
     private func carryOut(_ effects: Effects, _ driver: GroupDriver) {
         let group = driver.group
         // When a log is proven damaged, even the other effects of this turn are void.
-        for fault in effects.faults {
-            guard case .diverged(let position, let peer, _, _) = fault else {
-                return self.stop(for: .provenWrong(fault, in: group))
+        for error in effects.faults {
+            guard case .diverged(let position, let peer, _, _) = error else {
+                return self.stop(for: .provenWrong(error, in: group))
             }
             self.comparison.logDiffers(driver, at: position.index, from: peer, on: self)
             if self.isStopped { return }

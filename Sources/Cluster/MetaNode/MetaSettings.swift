@@ -22,8 +22,8 @@ package struct MetaSettings: Sendable {
     package var preferredLeaders: [GroupID: NodeID]
     /// The first facts of the cluster, for the first leaders of its groups.
     package var bootstrap: Bootstrap?
-    /// The first person of a new cluster.
-    package var administrator: CreatePerson?
+    /// The first user of a new cluster.
+    package var administrator: CreateUser?
 
     /// One tick of Raft's clocks.
     package var tickPeriod: Duration = .milliseconds(20)
@@ -37,7 +37,7 @@ package struct MetaSettings: Sendable {
     package var handBackDelay: Duration = .seconds(10)
     /// How long a voter may be silent before the leader of group 0 lets another node, if there is
     /// one, vote in its place. Longer than a restart of a machine takes.
-    package var voterPatience: Duration = .seconds(300)
+    package var voterTimeout: Duration = .seconds(300)
     /// How long a replica that should not vote may be without a leader before it asks whether its
     /// group still needs it.
     package var formerReplicaGrace: Duration = .seconds(60)
@@ -100,7 +100,7 @@ package struct MetaSettings: Sendable {
         configuration.heartbeatTicks = self.beatTicks
         configuration.maximumCachedBytes = self.log.cachedBytes
         invariant(
-            self.slotMoves.mostPieceBytes + Self.frameBytes <= configuration.maximumEntryBytes,
+            self.slotMoves.maxPieceBytes + Self.frameBytes <= configuration.maximumEntryBytes,
             "the largest piece of a slot's rows fits into an entry")
         return configuration
     }

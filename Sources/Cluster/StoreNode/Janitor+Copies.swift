@@ -20,7 +20,7 @@ extension Janitor {
         }
         while let (group, after) = lap.next {
             guard self.environment.now < end else { return true }
-            do throws(JanitorFault) {
+            do throws(JanitorError) {
                 lap.passed(group, through: try await self.makeCopies(in: group, after, &lap))
             } catch {
                 lap.passed(group, through: nil)
@@ -33,7 +33,7 @@ extension Janitor {
     /// Makes a page of copies; says where the next one begins.
     private func makeCopies(
         in group: GroupID, _ after: OwedPlace?, _ lap: inout CopyLap
-    ) async throws(JanitorFault) -> OwedPlace? {
+    ) async throws(JanitorError) -> OwedPlace? {
         // An old state names copies that are there, or no longer wanted. The first are found, and
         // what is said of the others counts for nothing.
         let list = ListOwedCopies(
@@ -123,7 +123,7 @@ extension Janitor {
     private func store(
         _ put: PutChunkRequest, _ body: [[UInt8]], inPlaceOfUnreadable isUnreadable: Bool
     ) async -> Bool {
-        do throws(ChunkStoreFault) {
+        do throws(ChunkStoreError) {
             // Where the device gives nothing back, nobody can say whether the chunk is there.
             if isUnreadable { try await self.store.delete([put.name]) }
         } catch {
@@ -151,11 +151,11 @@ extension Janitor {
         let request = PeerRequest(
             kind: StoreCallKind.copyChunk, head: CopyChunkRequest(name: name).encoded)
         let response: PeerResponse
-        do throws(CallFault) {
+        do throws(CallError) {
             response = try await self.cluster.peers.call(
                 source, request, lane: .bulk, deadline: self.deadline)
         } catch { return nil }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             return (try CopyChunkAnswer(decoding: response.head), response.body)
         } catch { return nil }
     }

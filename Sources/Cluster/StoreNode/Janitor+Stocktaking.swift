@@ -48,7 +48,7 @@ extension Janitor {
             }
         }
         repeat {
-            do throws(JanitorFault) {
+            do throws(JanitorError) {
                 let list = ListHoldings(
                     node: self.node, after: after, limit: self.settings.rowsPerStocktakingStep)
                 let page = try await self.query(HoldingsQuery(list), in: group, .led)
@@ -72,16 +72,16 @@ extension Janitor {
         return false
     }
 
-    private func missing(among chunks: [ChunkKey]) async throws(JanitorFault) -> [ChunkKey] {
-        do throws(ChunkStoreFault) {
+    private func missing(among chunks: [ChunkKey]) async throws(JanitorError) -> [ChunkKey] {
+        do throws(ChunkStoreError) {
             let missing = try await self.store.missing(among: chunks.map(\.name))
             return chunks.filter { missing.contains($0.name) }
         } catch { throw .store(error) }
     }
 
     /// Says that this store's copy of a chunk is not what it should be.
-    func file(_ chunk: ChunkKey) async throws(JanitorFault) {
-        do throws(ClusterFault) {
+    func file(_ chunk: ChunkKey) async throws(JanitorError) {
+        do throws(ClusterError) {
             _ = try await self.cluster.submit(
                 FileBadCopy(chunk: chunk, node: self.node), deadline: self.deadline)
         } catch { throw .cluster(error) }

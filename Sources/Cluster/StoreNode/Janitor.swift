@@ -95,7 +95,7 @@ package final class Janitor: Sendable {
             var isQuiet = true
             var owing: [GroupID] = []
             for group in self.cluster.dataGroups {
-                do throws(JanitorFault) {
+                do throws(JanitorError) {
                     let (deleted, owesCopies) = try await self.deleteWhatIsDue(in: group)
                     if deleted > 0 || owesCopies { isQuiet = false }
                     if owesCopies { owing.append(group) }
@@ -113,7 +113,7 @@ package final class Janitor: Sendable {
     /// node owes copies there.
     private func deleteWhatIsDue(
         in group: GroupID
-    ) async throws(JanitorFault) -> (deleted: Int, owesCopies: Bool) {
+    ) async throws(JanitorError) -> (deleted: Int, owesCopies: Bool) {
         var after: ChunkKey?
         var count = 0
         var owesCopies = false
@@ -134,7 +134,7 @@ package final class Janitor: Sendable {
 
     private func deletions(
         in group: GroupID, after: ChunkKey?
-    ) async throws(JanitorFault) -> DeletionPage {
+    ) async throws(JanitorError) -> DeletionPage {
         let list = ListDeletions(
             node: self.node, after: after, limit: self.settings.chunksPerDeletion,
             isDiskFull: await self.store.status().freeBytes < self.settings.lowSpaceBytes)
@@ -147,12 +147,12 @@ package final class Janitor: Sendable {
 
     private func deletions(
         _ list: ListDeletions, in group: GroupID, _ freshness: Freshness
-    ) async throws(JanitorFault) -> DeletionPage {
+    ) async throws(JanitorError) -> DeletionPage {
         try await self.query(DeletionsQuery(list), in: group, freshness)
     }
 
-    private func delete(_ chunks: [ChunkKey]) async throws(JanitorFault) {
-        do throws(ChunkStoreFault) {
+    private func delete(_ chunks: [ChunkKey]) async throws(JanitorError) {
+        do throws(ChunkStoreError) {
             try await self.store.delete(chunks.map(\.name))
         } catch { throw .store(error) }
     }
@@ -182,7 +182,7 @@ package final class Janitor: Sendable {
         var after: ChunkName?
         var surplus = 0
         while true {
-            do throws(JanitorFault) {
+            do throws(JanitorError) {
                 let rows = try await self.inventory(after: after)
                 guard let last = rows.last else { break }
                 let found = try await self.examine(rows)
@@ -203,7 +203,7 @@ package final class Janitor: Sendable {
     /// Reads the chunks whose turn it is, and has those made anew that are no longer what was written.
     private func scrub(
         _ rows: [InventoryRow], since: Timestamp, now: Timestamp
-    ) async throws(JanitorFault) {
+    ) async throws(JanitorError) {
         for row in rows
         where ScrubPlan.isDue(row.name, every: self.settings.scrubPeriod, since: since, now: now) {
             self.counters.scrubbed.add()
@@ -219,15 +219,15 @@ package final class Janitor: Sendable {
         }
     }
 
-    private func inventory(after: ChunkName?) async throws(JanitorFault) -> [InventoryRow] {
-        do throws(ChunkStoreFault) {
+    private func inventory(after: ChunkName?) async throws(JanitorError) -> [InventoryRow] {
+        do throws(ChunkStoreError) {
             return try await self.store.inventory(
                 after: after, limit: self.settings.chunksPerStep)
         } catch { throw .store(error) }
     }
 
     /// Asks about chunks and proposes the copies that no row names; says how many are surplus.
-    private func examine(_ rows: [InventoryRow]) async throws(JanitorFault) -> Int {
+    private func examine(_ rows: [InventoryRow]) async throws(JanitorError) -> Int {
         // By a clock that may be wrong nothing is old.
         guard let now = self.cluster.clock.verdict.boundedTime else { return 0 }
         var byGroup: [GroupID: [InventoryRow]] = [:]
@@ -279,7 +279,7 @@ package final class Janitor: Sendable {
         }
     }
 
-    private func condemn(_ chunks: [ChunkKey], in group: GroupID) async throws(JanitorFault) {
+    private func condemn(_ chunks: [ChunkKey], in group: GroupID) async throws(JanitorError) {
         guard !chunks.isEmpty else { return }
         let condemn = CondemnChunks(holder: self.node, chunks: chunks)
         let verdicts = try await self.propose(condemn, in: group).verdicts
@@ -288,17 +288,17 @@ package final class Janitor: Sendable {
 
     // MARK: The groups
 
-    enum JanitorFault: Error {
-        case cluster(ClusterFault)
+    enum JanitorError: Error {
+        case cluster(ClusterError)
         case answer(String)
-        case store(ChunkStoreFault)
+        case store(ChunkStoreError)
     }
 
     func query<Asked: Query>(
         _ query: Asked, in group: GroupID, _ freshness: Freshness = .linearizable
-    ) async throws(JanitorFault) -> Asked.Answer {
+    ) async throws(JanitorError) -> Asked.Answer {
         let result: QueryResult<Asked.Answer>
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             result = try await self.cluster.query(
                 query, in: group, freshness: freshness, deadline: self.deadline)
         } catch { throw .cluster(error) }
@@ -308,9 +308,9 @@ package final class Janitor: Sendable {
 
     func propose<Asked: Command>(
         _ command: Asked, in group: GroupID
-    ) async throws(JanitorFault) -> Asked.Outcome {
+    ) async throws(JanitorError) -> Asked.Outcome {
         let result: Result<Asked.Outcome, CommandRefusal>
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             result = try await self.cluster.propose(command, in: group, deadline: self.deadline)
         } catch { throw .cluster(error) }
         switch result {

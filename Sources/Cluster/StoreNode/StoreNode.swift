@@ -20,7 +20,7 @@ package struct StoreNode: Sendable {
     }
 
     package func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
-        do throws(FormatFault) {
+        do throws(FormatError) {
             switch request.kind {
             case StoreCallKind.putChunk:
                 let put = try PutChunkRequest(decoding: request.head)

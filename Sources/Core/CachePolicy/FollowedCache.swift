@@ -10,9 +10,9 @@ import Primitives
 public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendable {
     /// The most buckets of one group whose names are cached. With one more, all names of the group
     /// are dropped.
-    package static var mostBuckets: Int { 16_384 }
+    package static var maxBuckets: Int { 16_384 }
     /// The most read indexes that wait for the stream to reach them. One more replaces the latest.
-    static var mostPending: Int { 16 }
+    static var maxPending: Int { 16 }
 
     @usableFromInline
     struct Key: Hashable, Sendable {
@@ -103,7 +103,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
     /// Records a read index: at `asked`, the group had committed no more than `index`.
     package mutating func confirmed(_ index: LogIndex, askedAt asked: Instant, of group: GroupID) {
         var state = self.groups[group] ?? Group()
-        if state.pending.count == Self.mostPending { state.pending.removeLast() }
+        if state.pending.count == Self.maxPending { state.pending.removeLast() }
         state.pending.append((index, asked))
         self.groups[group] = state
         self.settlePending(of: group)
@@ -163,7 +163,7 @@ public struct FollowedCache<Name: Hashable & Sendable, Value: Sendable>: Sendabl
             return true
         }
         if state.buckets[hashes.bucket] == nil {
-            if state.buckets.count >= Self.mostBuckets { state.buckets.removeAll() }
+            if state.buckets.count >= Self.maxBuckets { state.buckets.removeAll() }
             // The bucket may have been invalidated while it wasn't in the table, but not after this
             // index.
             state.buckets[hashes.bucket] = state.memory.through

@@ -11,7 +11,7 @@ package enum InvalidationNews: Equatable, Sendable {
 
     /// The most names in one message, 16 bytes each. An entry with more names invalidates
     /// everything.
-    package static let mostNames = 4_096
+    package static let maxNames = 4_096
 }
 
 /// A name and the log entry that invalidated it.
@@ -46,7 +46,7 @@ extension InvalidationNews: WireMessage {
     }
 
     /// Throws if names are out of order, or outside the range of the message.
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == Self.formatVersion else { throw .unknownVersion(Int(version)) }
         let at = reader.offset
@@ -57,8 +57,8 @@ extension InvalidationNews: WireMessage {
             guard after <= through else { throw .invalid(field: "through", offset: at) }
             var previous = after
             let names = try reader.readArray(
-                field: "names", limit: Self.mostNames
-            ) { (reader) throws(FormatFault) in
+                field: "names", limit: Self.maxNames
+            ) { (reader) throws(FormatError) in
                 let at = reader.offset
                 let name = InvalidatedName(
                     index: LogIndex(try reader.read()),

@@ -38,7 +38,7 @@ package struct InvalidationRing: Sendable {
     package mutating func append(_ hashes: [NameHash], at index: LogIndex) {
         invariant(index == self.through.next, "entries are applied without a gap")
         self.through = index
-        let isTooMuch = hashes.count > min(InvalidationNews.mostNames, self.capacity)
+        let isTooMuch = hashes.count > min(InvalidationNews.maxNames, self.capacity)
         let hashes = isTooMuch ? [.everything] : hashes
         while self.count + hashes.count > self.capacity { self.forgetOldestEntry() }
         for hash in hashes {
@@ -72,7 +72,7 @@ package struct InvalidationRing: Sendable {
         var end = first
         while end < self.invalidated.count {
             let entryEnd = self.end(ofEntryAt: end)
-            guard entryEnd - first <= InvalidationNews.mostNames else {
+            guard entryEnd - first <= InvalidationNews.maxNames else {
                 // At least one entry fits: none has more names than a message.
                 return .names(
                     Array(self.invalidated[first..<end]), after: after,

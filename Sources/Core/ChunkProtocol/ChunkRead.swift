@@ -1,7 +1,7 @@
 import Primitives
 
 /// Why a copy of a chunk, or one frame of it, could not be read.
-package enum ChunkFault: Error, Equatable, Sendable {
+package enum ChunkError: Error, Equatable, Sendable {
     /// The store does not hold the chunk.
     case missing(ChunkName)
     /// A frame at rest is not what was written.
@@ -91,7 +91,7 @@ package struct ChunkRead: Sendable {
         /// Every frame is there.
         case complete
         /// Some frame is in no copy that could be read; the last fault of each.
-        case unreadable([NodeID: ChunkFault])
+        case unreadable([NodeID: ChunkError])
     }
 
     private struct Waiting {
@@ -106,7 +106,7 @@ package struct ChunkRead: Sendable {
     private var waiting: [Waiting] = []
     /// Frames that no copy has brought, ascending.
     private var lacking: [Int]
-    private var faults: [NodeID: ChunkFault] = [:]
+    private var faults: [NodeID: ChunkError] = [:]
     package private(set) var outcome: Outcome = .undecided
     /// Copies found bad on the way, in the order found: to be filed for repair.
     package private(set) var badCopies: [NodeID] = []
@@ -157,19 +157,19 @@ package struct ChunkRead: Sendable {
 
     /// A copy answered, and every frame asked for is proven but those in `bad`: whom to ask for what
     /// is lacking now.
-    package mutating func answered(by node: NodeID, bad: [(frame: Int, fault: ChunkFault)]) -> Ask?
+    package mutating func answered(by node: NodeID, bad: [(frame: Int, error: ChunkError)]) -> Ask?
     {
         guard self.outcome == .undecided, let ask = self.endWaiting(for: node) else { return nil }
         let badFrames = bad.map(\.frame)
         self.lacking.removeAll { ask.frames.contains($0) && !badFrames.contains($0) }
-        if let fault = bad.last?.fault { self.note(fault, of: node) }
+        if let error = bad.last?.error { self.note(error, of: node) }
         return self.goOn()
     }
 
     /// A copy could not be read at all: whom to ask instead.
-    package mutating func failed(_ node: NodeID, _ fault: ChunkFault) -> Ask? {
+    package mutating func failed(_ node: NodeID, _ error: ChunkError) -> Ask? {
         guard self.outcome == .undecided, self.endWaiting(for: node) != nil else { return nil }
-        self.note(fault, of: node)
+        self.note(error, of: node)
         return self.goOn()
     }
 
@@ -180,9 +180,9 @@ package struct ChunkRead: Sendable {
         return self.waiting.remove(at: place).ask
     }
 
-    private mutating func note(_ fault: ChunkFault, of node: NodeID) {
-        self.faults[node] = fault
-        switch fault.remedy {
+    private mutating func note(_ error: ChunkError, of node: NodeID) {
+        self.faults[node] = error
+        switch error.remedy {
         case .readAnotherCopyAndRepair: self.badCopies.append(node)
         case .readAnotherCopy: break
         }

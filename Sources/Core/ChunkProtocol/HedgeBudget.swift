@@ -8,15 +8,15 @@ package struct HedgeBudget: Equatable, Sendable {
     /// Hedges that a hundred reads earn.
     package static let percent = 5
     /// Hedges that can be saved up, so that a quiet time does not pay for a storm.
-    package static let mostSaved = 10
+    package static let maxSaved = 10
 
     /// In hundredths of a hedge.
-    private var credit = Self.mostSaved * 100
+    private var credit = Self.maxSaved * 100
 
     package init() {}
 
     package mutating func readBegan() {
-        self.credit = min(self.credit + Self.percent, Self.mostSaved * 100)
+        self.credit = min(self.credit + Self.percent, Self.maxSaved * 100)
     }
 
     /// Takes what one hedge costs; false where it is not there.

@@ -29,7 +29,7 @@ package struct SealedFrame: Equatable, Sendable {
         writer.write(self.sealedBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.checksum = try reader.read()
         self.sealedBytes = try reader.read()
         guard Self.lengths.contains(self.sealedBytes) else {

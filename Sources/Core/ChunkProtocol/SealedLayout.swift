@@ -11,7 +11,7 @@ package struct SealedLayout: Equatable, Sendable {
     /// The most plain bytes a chunk holds.
     package static let largestChunkBytes = 16 << 20
     /// Where the edge cuts a body that states no chunks of its own.
-    package static let usualChunkBytes = 8 << 20
+    package static let defaultChunkBytes = 8 << 20
 
     package let plainBytes: Int
 
@@ -23,7 +23,7 @@ package struct SealedLayout: Equatable, Sendable {
 
     package var frameCount: Int { (self.plainBytes + Self.frameBytes - 1) / Self.frameBytes }
     /// What the sealed form takes when no frame is compressed; it never takes more.
-    package var mostSealedBytes: Int { self.plainBytes + self.frameCount * Self.tagBytes }
+    package var maxSealedBytes: Int { self.plainBytes + self.frameCount * Self.tagBytes }
 
     /// Where the plain bytes of frame `index` lie in the chunk.
     package func plainRange(ofFrame index: Int) -> Range<Int> {

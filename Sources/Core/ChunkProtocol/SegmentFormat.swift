@@ -44,9 +44,9 @@ package enum SegmentFormat {
     package static let version: UInt16 = 1
     package static let chunkMagic: UInt32 = 0x6863_4648
     package static let tombstoneMagic: UInt32 = 0x6274_4648
-    package static let mostFrames = 256
+    package static let maxFrames = 256
     /// So that a record of tombstones fills one block.
-    package static let mostTombstones = 200
+    package static let maxTombstones = 200
 
     private static let fixedChunkBytes = 40
     private static let fixedTombstoneBytes = 16
@@ -109,7 +109,7 @@ package enum SegmentFormat {
         package let deletedAt: Timestamp
         package let chunks: [Chunk]
 
-        /// - Parameter chunks: 1...`mostTombstones`.
+        /// - Parameter chunks: 1...`maxTombstones`.
         package init(deletedAt: Timestamp, chunks: [Chunk]) {
             self.deletedAt = deletedAt
             self.chunks = chunks
@@ -133,9 +133,9 @@ package enum SegmentFormat {
     }
 
     /// The most bytes a header has, of either kind.
-    package static let mostHeaderBytes = max(
-        Self.headerBytes(frameCount: Self.mostFrames),
-        Self.fixedTombstoneBytes + Self.tombstoneBytes * Self.mostTombstones + 4)
+    package static let maxHeaderBytes = max(
+        Self.headerBytes(frameCount: Self.maxFrames),
+        Self.fixedTombstoneBytes + Self.tombstoneBytes * Self.maxTombstones + 4)
 }
 
 // MARK: - Writing
@@ -163,8 +163,8 @@ extension SegmentFormat {
         of tombstones: Tombstones, segment: UInt64, offset: UInt64
     ) -> [UInt8] {
         invariant(
-            (1...Self.mostTombstones).contains(tombstones.chunks.count),
-            "a record has 1...\(Self.mostTombstones) tombstones, not \(tombstones.chunks.count)")
+            (1...Self.maxTombstones).contains(tombstones.chunks.count),
+            "a record has 1...\(Self.maxTombstones) tombstones, not \(tombstones.chunks.count)")
         var writer = ByteWriter(capacity: Self.alignment)
         writer.write(Self.tombstoneMagic)
         writer.write(Self.version)
@@ -188,7 +188,7 @@ extension SegmentFormat {
     /// `bytes` may end before the header does: then `.truncated`.
     package static func readHeader(
         _ bytes: ArraySlice<UInt8>, segment: UInt64, offset: UInt64
-    ) throws(FormatFault) -> Header {
+    ) throws(FormatError) -> Header {
         var reader = ByteReader(bytes)
         let magic = try reader.read(UInt32.self)
         guard magic == Self.chunkMagic || magic == Self.tombstoneMagic else {
@@ -208,8 +208,8 @@ extension SegmentFormat {
         return header
     }
 
-    private static func readRecord(_ reader: inout ByteReader) throws(FormatFault) -> Record {
-        let count = try Self.readCount(&reader, most: Self.mostFrames)
+    private static func readRecord(_ reader: inout ByteReader) throws(FormatError) -> Record {
+        let count = try Self.readCount(&reader, most: Self.maxFrames)
         let name = ChunkName(incarnation: try reader.read(), counter: try reader.read())
         let sealedBytes = Int(try reader.read(UInt32.self))
         let slot = Slot(rawValue: try reader.read())
@@ -226,8 +226,8 @@ extension SegmentFormat {
 
     private static func readTombstones(
         _ reader: inout ByteReader
-    ) throws(FormatFault) -> Tombstones {
-        let count = try Self.readCount(&reader, most: Self.mostTombstones)
+    ) throws(FormatError) -> Tombstones {
+        let count = try Self.readCount(&reader, most: Self.maxTombstones)
         let deletedAt = Timestamp(milliseconds: try reader.read())
         var chunks: [Tombstones.Chunk] = []
         chunks.reserveCapacity(count)
@@ -242,7 +242,7 @@ extension SegmentFormat {
 
     private static func readCount(
         _ reader: inout ByteReader, most: Int
-    ) throws(FormatFault) -> Int {
+    ) throws(FormatError) -> Int {
         let count = Int(try reader.read(UInt16.self))
         guard count > 0 else { throw .invalid(field: "count", offset: 6) }
         guard count <= most else { throw .tooLarge(field: "count", size: count, limit: most) }

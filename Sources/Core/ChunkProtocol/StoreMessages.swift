@@ -33,13 +33,13 @@ package struct PutChunkRequest: WireMessage, Equatable {
         writer.writeArray(self.frames) { $1.encode(into: &$0) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectVersion(1)
         self.name = try ChunkName(from: &reader)
         self.slot = Slot(rawValue: try reader.read())
         self.frames = try reader.readArray(
-            field: "frames", limit: SegmentFormat.mostFrames
-        ) { reader throws(FormatFault) in try SealedFrame(from: &reader) }
+            field: "frames", limit: SegmentFormat.maxFrames
+        ) { reader throws(FormatError) in try SealedFrame(from: &reader) }
         guard !self.frames.isEmpty else { throw .invalid(field: "frames", offset: 19) }
     }
 }
@@ -70,7 +70,7 @@ package enum PutChunkAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .stored
         case 2: self = .checksumMismatch(frame: try reader.read())
@@ -105,14 +105,14 @@ package struct ReadChunkRequest: WireMessage, Equatable {
         writer.write(self.frameCount)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectVersion(1)
         self.name = try ChunkName(from: &reader)
         self.firstFrame = try reader.read()
         self.frameCount = try reader.read()
-        guard self.frames.upperBound <= SegmentFormat.mostFrames else {
+        guard self.frames.upperBound <= SegmentFormat.maxFrames else {
             throw .tooLarge(
-                field: "frames", size: self.frames.upperBound, limit: SegmentFormat.mostFrames)
+                field: "frames", size: self.frames.upperBound, limit: SegmentFormat.maxFrames)
         }
     }
 }
@@ -138,13 +138,13 @@ package enum ReadChunkAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             let sealedBytes: UInt32 = try reader.read()
             let lengths = try reader.readArray(
-                field: "frame lengths", limit: SegmentFormat.mostFrames
-            ) { reader throws(FormatFault) -> UInt32 in
+                field: "frame lengths", limit: SegmentFormat.maxFrames
+            ) { reader throws(FormatError) -> UInt32 in
                 let length: UInt32 = try reader.read()
                 guard length == 0 || SealedFrame.lengths.contains(length) else {
                     throw .invalid(field: "frame length", offset: reader.offset - 4)
@@ -170,7 +170,7 @@ package struct CopyChunkRequest: WireMessage, Equatable {
         self.name.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectVersion(1)
         self.name = try ChunkName(from: &reader)
     }
@@ -196,16 +196,16 @@ package enum CopyChunkAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1:
             self = .found(
                 frames: try reader.readArray(
-                    field: "frames", limit: SegmentFormat.mostFrames
-                ) { reader throws(FormatFault) in try SealedFrame(from: &reader) },
+                    field: "frames", limit: SegmentFormat.maxFrames
+                ) { reader throws(FormatError) in try SealedFrame(from: &reader) },
                 bad: try reader.readArray(
-                    field: "bad frames", limit: SegmentFormat.mostFrames
-                ) { reader throws(FormatFault) -> UInt16 in try reader.read() })
+                    field: "bad frames", limit: SegmentFormat.maxFrames
+                ) { reader throws(FormatError) -> UInt16 in try reader.read() })
         case 2: self = .missing
         case 3: self = .device(try reader.readString(field: "reason", limit: 4096))
         default: throw .invalid(field: "answer", offset: reader.offset - 1)
@@ -243,7 +243,7 @@ package struct StoreStatus: WireMessage, Equatable {
         writer.write(self.diskBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectVersion(Self.formatVersion)
         self.chunks = try reader.read()
         self.sealedBytes = try reader.read()
@@ -259,13 +259,13 @@ extension ChunkName {
         writer.write(self.counter)
     }
 
-    fileprivate init(from reader: inout ByteReader) throws(FormatFault) {
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         self.init(incarnation: try reader.read(), counter: try reader.read())
     }
 }
 
 extension ByteReader {
-    fileprivate mutating func expectVersion(_ version: UInt8) throws(FormatFault) {
+    fileprivate mutating func expectVersion(_ version: UInt8) throws(FormatError) {
         let found: UInt8 = try self.read()
         guard found == version else { throw .unknownVersion(Int(found)) }
     }

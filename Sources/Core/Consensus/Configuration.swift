@@ -89,7 +89,7 @@ extension Configuration: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let version = try reader.read(UInt8.self)
         guard version == Self.version else { throw .unknownVersion(Int(version)) }
@@ -104,10 +104,10 @@ extension Configuration: WireMessage {
 }
 
 extension ByteReader {
-    fileprivate mutating func readNodes(field: String) throws(FormatFault) -> [NodeID] {
+    fileprivate mutating func readNodes(field: String) throws(FormatError) -> [NodeID] {
         let at = self.offset
         let nodes = try self.readArray(field: field, limit: Configuration.maximumMembers) {
-            (reader) throws(FormatFault) in NodeID(try reader.read(UInt32.self))
+            (reader) throws(FormatError) in NodeID(try reader.read(UInt32.self))
         }
         for (previous, next) in zip(nodes, nodes.dropFirst()) where previous >= next {
             throw .invalid(field: field, offset: at)

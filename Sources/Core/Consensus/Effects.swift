@@ -33,7 +33,7 @@ package struct Effects: Sendable {
     package var snapshotOffered: OfferedSnapshot?
     /// Proof that a log is damaged, here or at a peer. The replica ignored the input that showed
     /// it. The caller must stop the group and treat its storage as damaged.
-    package var faults: [ReplicaFault] = []
+    package var faults: [ReplicaError] = []
 
     package init() {}
 
@@ -177,7 +177,7 @@ package struct RoleChange: Hashable, Sendable {
 }
 
 /// Proof that a log is damaged, with the facts for the log line.
-package enum ReplicaFault: Hashable, Sendable {
+package enum ReplicaError: Hashable, Sendable {
     /// Two logs have an entry at this position, but differ in it or before it.
     case diverged(at: LogPosition, peer: NodeID, ours: UInt64, theirs: UInt64)
     /// A leader sent entries that replace committed ones.

@@ -93,7 +93,7 @@ package struct Entry: Hashable, Sendable {
     /// The configuration that the entry contains. Nil for other kinds.
     package var configuration: Configuration? {
         guard self.kind == .configuration else { return nil }
-        do throws(FormatFault) { return try Configuration(decoding: self.payload) } catch {
+        do throws(FormatError) { return try Configuration(decoding: self.payload) } catch {
             brokenInvariant("the format refuses configuration entries that cannot be read")
         }
     }

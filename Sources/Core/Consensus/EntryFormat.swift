@@ -13,7 +13,7 @@ extension Entry {
     }
 
     /// Reads the entry at `index`. Does not check the chain; `follows(_:)` does.
-    package init(at index: LogIndex, from reader: inout ByteReader) throws(FormatFault) {
+    package init(at index: LogIndex, from reader: inout ByteReader) throws(FormatError) {
         let term = try reader.readTerm()
         let kindOffset = reader.offset
         guard let kind = EntryKind(rawValue: try reader.read()) else {
@@ -33,19 +33,19 @@ extension Entry {
 private let counterLimit: UInt64 = 1 << 62
 
 extension ByteReader {
-    mutating func readTerm() throws(FormatFault) -> Term {
+    mutating func readTerm() throws(FormatError) -> Term {
         Term(try self.readCounter(field: "term"))
     }
 
-    mutating func readIndex() throws(FormatFault) -> LogIndex {
+    mutating func readIndex() throws(FormatError) -> LogIndex {
         LogIndex(try self.readCounter(field: "index"))
     }
 
-    mutating func readPosition() throws(FormatFault) -> LogPosition {
+    mutating func readPosition() throws(FormatError) -> LogPosition {
         LogPosition(term: try self.readTerm(), index: try self.readIndex())
     }
 
-    private mutating func readCounter(field: String) throws(FormatFault) -> UInt64 {
+    private mutating func readCounter(field: String) throws(FormatError) -> UInt64 {
         let at = self.offset
         let value = try self.read(UInt64.self)
         guard value < counterLimit else { throw .invalid(field: field, offset: at) }

@@ -84,7 +84,7 @@ extension RaftMessage: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == Self.version else { throw .unknownVersion(Int(version)) }
         let kindOffset = reader.offset
@@ -98,7 +98,7 @@ extension RaftMessage: WireMessage {
 
     private static func readBody(
         _ kind: Kind, from reader: inout ByteReader
-    ) throws(FormatFault) -> Body {
+    ) throws(FormatError) -> Body {
         switch kind {
         case .preVoteRequest: .preVoteRequest(try Self.readVoteRequest(from: &reader))
         case .preVoteAnswer:
@@ -134,14 +134,14 @@ extension RaftMessage: WireMessage {
 
     private static func readVoteRequest(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> VoteRequest {
+    ) throws(FormatError) -> VoteRequest {
         VoteRequest(
             last: try reader.readPosition(), isHandover: try reader.readBool(field: "handover"))
     }
 
     private static func readHeartbeat(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> Heartbeat {
+    ) throws(FormatError) -> Heartbeat {
         let commit = try reader.readIndex()
         let readPosition: UInt64 = try reader.read()
         let isUrgent = try reader.readBool(field: "urgent")
@@ -151,13 +151,13 @@ extension RaftMessage: WireMessage {
             commit: commit, chain: chain, readPosition: readPosition, isUrgent: isUrgent)
     }
 
-    private static func readAppend(from reader: inout ByteReader) throws(FormatFault) -> Append {
+    private static func readAppend(from reader: inout ByteReader) throws(FormatError) -> Append {
         let position = try reader.readPosition()
         let previous = LogAnchor(position: position, chain: try reader.read())
         let commit = try reader.readIndex()
         var index = previous.index
         let entries = try reader.readArray(field: "entries", limit: Self.maximumEntries) {
-            (reader: inout ByteReader) throws(FormatFault) -> Entry in
+            (reader: inout ByteReader) throws(FormatError) -> Entry in
             index = index.next
             return try Entry(at: index, from: &reader)
         }

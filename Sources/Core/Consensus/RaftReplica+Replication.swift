@@ -93,7 +93,7 @@ extension RaftReplica {
             guard previous.index.next == answer.from, entries.follow(previous),
                 entries.count <= self.log.before.index.rawValue - previous.index.rawValue
             else {
-                self.fault(.damagedStorage(after: previous.position))
+                self.error(.damagedStorage(after: previous.position))
                 self.leadership.progress[peer]?.waitForHeartbeat()
                 return
             }
@@ -187,7 +187,7 @@ extension RaftReplica {
     mutating func follow(_ leader: NodeID) -> Bool {
         switch self.role {
         case .leader:
-            self.fault(.secondLeader(leader, term: self.term))
+            self.error(.secondLeader(leader, term: self.term))
             return false
         case .preCandidate, .candidate:
             self.becomeFollower(in: self.term, of: leader)
@@ -210,7 +210,7 @@ extension RaftReplica {
         if heartbeat.commit > self.log.last.index, self.isRecovering {
             self.refuseForLoss(behind: heartbeat.commit, from: leader)
         } else if heartbeat.commit > self.log.last.index {
-            self.fault(
+            self.error(
                 .entriesLost(
                     leader: leader, commit: heartbeat.commit, last: self.log.last.position))
             return
@@ -219,7 +219,7 @@ extension RaftReplica {
         {
             // The leader knows that this replica has the entry. So both logs are equal up to it, or
             // one is damaged.
-            self.fault(
+            self.error(
                 .diverged(at: own.position, peer: leader, ours: own.chain, theirs: chain))
             return
         } else {
@@ -252,7 +252,7 @@ extension RaftReplica {
             return
         }
         guard own.chain == previous.chain else {
-            self.fault(
+            self.error(
                 .diverged(
                     at: own.position, peer: leader, ours: own.chain, theirs: previous.chain))
             return
@@ -284,7 +284,7 @@ extension RaftReplica {
             own.term == entries[known].term
         {
             guard own.chain == entries[known].chain else {
-                self.fault(
+                self.error(
                     .diverged(
                         at: own.position, peer: leader, ours: own.chain,
                         theirs: entries[known].chain))
@@ -295,12 +295,12 @@ extension RaftReplica {
         }
         let new = entries[known...]
         guard new.follow(anchor), (new.last?.term ?? self.term) <= self.term else {
-            self.fault(.malformedEntries(from: leader, after: anchor.position))
+            self.error(.malformedEntries(from: leader, after: anchor.position))
             return false
         }
         guard let first = new.first else { return true }
         guard first.index > self.commit else {
-            self.fault(
+            self.error(
                 .commitContradicted(at: first.position, by: leader, commit: self.commit))
             return false
         }

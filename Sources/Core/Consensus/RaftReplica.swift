@@ -274,7 +274,7 @@ package struct RaftReplica: Sendable {
         self.pending.snapshotOffered = OfferedSnapshot(offer: offer, from: leader)
     }
 
-    mutating func fault(_ fault: ReplicaFault) { self.pending.faults.append(fault) }
+    mutating func error(_ error: ReplicaError) { self.pending.faults.append(error) }
 
     // MARK: The storage and the state machine
 

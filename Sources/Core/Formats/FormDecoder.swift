@@ -1,7 +1,7 @@
 import Primitives
 
 /// Why a form can't be read.
-package enum FormFault: Error, Equatable, Sendable {
+package enum FormError: Error, Equatable, Sendable {
     case malformed
     /// What comes before a file has more than `FormDecoder.fieldsLimitBytes`.
     case fieldsTooLarge
@@ -71,31 +71,31 @@ package struct FormDecoder: Sendable {
         self.bytes += bytes
     }
 
-    package mutating func next() throws(FormFault) -> Event {
+    package mutating func next() throws(FormError) -> Event {
         while true {
             guard self.headBytes <= Self.fieldsLimitBytes else {
                 throw .fieldsTooLarge
             }
             switch self.place {
             case .preamble:
-                guard let start = self.findDelimiter() else { return try self.moreFields() }
+                guard let start = self.findDelimiter() else { return try self.extraHeaders() }
                 self.pass(start + self.delimiter.count)
                 self.place = .delimiter
             case .delimiter:
-                guard let isLast = try self.readMark() else { return try self.moreFields() }
+                guard let isLast = try self.readMark() else { return try self.extraHeaders() }
                 guard !isLast else {
                     throw .noFile
                 }
                 self.place = .partHead
             case .partHead:
                 guard let end = self.find([0x0d, 0x0a, 0x0d, 0x0a]) else {
-                    return try self.moreFields()
+                    return try self.extraHeaders()
                 }
                 let head = self.bytes[self.position..<end]
                 self.pass(end + 4)
                 if let event = try self.begin(head) { return event }
             case .field(let name):
-                guard let end = self.findDelimiter() else { return try self.moreFields() }
+                guard let end = self.findDelimiter() else { return try self.extraHeaders() }
                 let value = Array(self.bytes[self.position..<end])
                 self.pass(end + self.delimiter.count)
                 self.place = .delimiter
@@ -114,7 +114,7 @@ package struct FormDecoder: Sendable {
     // MARK: Pieces
 
     /// Whether the end mark follows a delimiter; nil if more bytes are needed.
-    private mutating func readMark() throws(FormFault) -> Bool? {
+    private mutating func readMark() throws(FormError) -> Bool? {
         let mark = self.bytes[self.position...].prefix(2)
         guard mark.count == 2 else { return nil }
         self.pass(mark.endIndex)
@@ -123,7 +123,7 @@ package struct FormDecoder: Sendable {
         return false
     }
 
-    private mutating func begin(_ head: ArraySlice<UInt8>) throws(FormFault) -> Event? {
+    private mutating func begin(_ head: ArraySlice<UInt8>) throws(FormError) -> Event? {
         guard let text = String(validating: head, as: UTF8.self) else {
             throw .malformed
         }
@@ -166,7 +166,7 @@ package struct FormDecoder: Sendable {
         self.position = position
     }
 
-    private func moreFields() throws(FormFault) -> Event {
+    private func extraHeaders() throws(FormError) -> Event {
         guard self.headBytes + self.bytes.count - self.position <= Self.fieldsLimitBytes else {
             throw .fieldsTooLarge
         }

@@ -29,7 +29,7 @@ package struct XMLElement: Equatable, Sendable {
     package internal(set) var contents: [Content] = []
 
     /// Why bytes are not one well-formed document within the limits.
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case malformed(offset: Int)
         case tooDeep(limit: Int)
         case tooManyElements(limit: Int)
@@ -53,7 +53,7 @@ package struct XMLElement: Equatable, Sendable {
     ///   hundred bytes of memory, and four of the document.
     package static func read(
         _ document: [UInt8], elementLimit: Int = XMLElement.elementLimit
-    ) throws(Fault) -> XMLElement {
+    ) throws(Failure) -> XMLElement {
         var reader = XMLReader(document)
         return try reader.readDocument(elementLimit: elementLimit)
     }

@@ -31,9 +31,9 @@ struct XMLReader {
         case ignored
     }
 
-    private var malformed: XMLElement.Fault { .malformed(offset: self.position) }
+    private var malformed: XMLElement.Failure { .malformed(offset: self.position) }
 
-    mutating func readDocument(elementLimit: Int) throws(XMLElement.Fault) -> XMLElement {
+    mutating func readDocument(elementLimit: Int) throws(XMLElement.Failure) -> XMLElement {
         // Valid as a whole, so every piece between ASCII marks is valid as well.
         guard String(validating: self.bytes, as: UTF8.self) != nil else { throw self.malformed }
         self.take("\u{feff}")
@@ -65,7 +65,7 @@ struct XMLReader {
     }
 
     /// Ends the innermost element. Returns the outermost element if it was that one.
-    private mutating func close(_ tag: String) throws(XMLElement.Fault) -> XMLElement? {
+    private mutating func close(_ tag: String) throws(XMLElement.Failure) -> XMLElement? {
         guard let closed = self.open.popLast(), closed.tag == tag else { throw self.malformed }
         if self.open.isEmpty {
             try self.readEnd()
@@ -76,7 +76,7 @@ struct XMLReader {
     }
 
     /// Only blanks and comments may follow the outermost element.
-    private mutating func readEnd() throws(XMLElement.Fault) {
+    private mutating func readEnd() throws(XMLElement.Failure) {
         while self.position < self.bytes.count {
             switch try self.readToken() {
             case .ignored: continue
@@ -86,7 +86,7 @@ struct XMLReader {
         }
     }
 
-    private mutating func readToken() throws(XMLElement.Fault) -> Token {
+    private mutating func readToken() throws(XMLElement.Failure) -> Token {
         guard self.bytes[self.position] == UInt8(ascii: "<") else {
             let start = self.position
             while let byte = self.next, byte != UInt8(ascii: "<") { self.position += 1 }
@@ -114,7 +114,7 @@ struct XMLReader {
     }
 
     /// Reads the rest of a start tag.
-    private mutating func readStart() throws(XMLElement.Fault) -> Token {
+    private mutating func readStart() throws(XMLElement.Failure) -> Token {
         let tag = try self.readName()
         var spaces = self.open.last?.spaces ?? ["xml": Self.xmlSpace]
         var attributes: [(name: String, value: String)] = []
@@ -154,7 +154,7 @@ struct XMLReader {
         return .opened(Open(element: element, tag: tag, spaces: spaces), isEmpty: isEmpty)
     }
 
-    private mutating func readValue() throws(XMLElement.Fault) -> String {
+    private mutating func readValue() throws(XMLElement.Failure) -> String {
         self.skipBlanks()
         guard self.take("=") else { throw self.malformed }
         self.skipBlanks()
@@ -165,7 +165,7 @@ struct XMLReader {
 
     private func name(
         _ text: String, in spaces: [String: String], isAttribute: Bool
-    ) throws(XMLElement.Fault) -> XMLName {
+    ) throws(XMLElement.Failure) -> XMLName {
         guard let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")) else {
             return XMLName(isAttribute ? "" : spaces[""] ?? "", text)
         }
@@ -177,7 +177,7 @@ struct XMLReader {
     }
 
     /// A name with its prefix.
-    private mutating func readName() throws(XMLElement.Fault) -> String {
+    private mutating func readName() throws(XMLElement.Failure) -> String {
         let start = self.position
         while let byte = self.next, Self.isOfName(byte) { self.position += 1 }
         guard self.position - start <= XMLElement.maxNameBytes else {
@@ -196,7 +196,7 @@ struct XMLReader {
         "amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'",
     ]
 
-    private func resolve(_ text: ArraySlice<UInt8>) throws(XMLElement.Fault) -> String {
+    private func resolve(_ text: ArraySlice<UInt8>) throws(XMLElement.Failure) -> String {
         var resolved = ""
         var rest = text
         while let mark = rest.firstIndex(of: UInt8(ascii: "&")) {
@@ -244,7 +244,7 @@ struct XMLReader {
     /// Returns the bytes before `mark`, and continues after it.
     private mutating func readThrough(
         _ mark: String
-    ) throws(XMLElement.Fault) -> ArraySlice<UInt8> {
+    ) throws(XMLElement.Failure) -> ArraySlice<UInt8> {
         let start = self.position
         while self.position < self.bytes.count {
             let end = self.position

@@ -40,7 +40,7 @@ package struct BodyDecoder: Sendable {
     private var excessLineBytes = 0
 
     /// The fields behind a chunked body, once it has ended. Nothing in them changes the message.
-    package private(set) var trailers = Fields.none
+    package private(set) var trailers = Headers.none
 
     package init(_ framing: BodyFraming, limits: HeadLimits = HeadLimits()) {
         self.limits = limits
@@ -224,7 +224,7 @@ package struct BodyDecoder: Sendable {
             self.state = .trailers(scan)
             return .incomplete
         case .complete(let end):
-            self.trailers = scan.fields(rest, end: end)
+            self.trailers = scan.headers(rest, end: end)
             position += end
             return .read
         case .refused(.headTooLarge), .startLine: return .refused(.trailersTooLarge)

@@ -31,7 +31,7 @@ package struct RangeRequest: Equatable, Sendable {
     package let specifiers: [ByteRangeSpecifier]
 
     /// More ranges than that are an attack or a mistake (RFC 9110 §14.2), and are ignored.
-    package static let mostRanges = 16
+    package static let maxRanges = 16
 
     package enum Answer: Equatable, Sendable {
         /// The last bytes of an empty representation: there are none, and no `Content-Range` could
@@ -57,7 +57,7 @@ package struct RangeRequest: Equatable, Sendable {
         for element in list.split(separator: ByteClass.comma, omittingEmptySubsequences: false) {
             let text = element.trimmingBlanks()
             if text.isEmpty { continue }
-            guard specifiers.count < Self.mostRanges, let specifier = Self.specifier(text) else {
+            guard specifiers.count < Self.maxRanges, let specifier = Self.specifier(text) else {
                 return nil
             }
             specifiers.append(specifier)
@@ -86,14 +86,14 @@ package struct RangeRequest: Equatable, Sendable {
     }
 
     /// About what the head of one more part takes: a smaller gap is sent rather than marked.
-    package static let leastGapBytes: UInt64 = 80
+    package static let minGapBytes: UInt64 = 80
 
     /// Joins ranges that overlap or nearly meet (RFC 9110 §15.3.7.2), so that no byte is sent twice
     /// however often it was asked for.
     private static func coalesced(_ ranges: [Range<UInt64>]) -> [Range<UInt64>] {
         var joined: [Range<UInt64>] = []
         for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) {
-            if let last = joined.last, range.lowerBound < last.upperBound + Self.leastGapBytes {
+            if let last = joined.last, range.lowerBound < last.upperBound + Self.minGapBytes {
                 let end = max(last.upperBound, range.upperBound)
                 joined[joined.count - 1] = last.lowerBound..<end
             } else {

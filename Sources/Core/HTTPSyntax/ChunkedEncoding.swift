@@ -15,7 +15,7 @@ package enum ChunkedEncoding {
     package static let chunkEnd: [UInt8] = [ByteClass.carriageReturn, ByteClass.lineFeed]
 
     /// The last chunk, the trailers and the empty line.
-    package static func appendEnd(trailers: FieldBlock = FieldBlock(), to output: inout [UInt8]) {
+    package static func appendEnd(trailers: HeaderBlock = HeaderBlock(), to output: inout [UInt8]) {
         output.append(UInt8(ascii: "0"))
         output.append(contentsOf: Self.chunkEnd)
         output.append(contentsOf: trailers.bytes)

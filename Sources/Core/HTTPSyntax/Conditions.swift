@@ -57,18 +57,18 @@ package struct Conditions: Equatable, Sendable {
     /// Nil when a tag list is malformed: to be answered with 400, because ignoring a condition
     /// could let a write through that was to be prevented. Malformed dates are ignored, as
     /// RFC 9110 §13.1.3 asks.
-    package init?(_ fields: Fields) {
-        if let value = fields.joined("if-match") {
+    package init?(_ headers: Headers) {
+        if let value = headers.joined("if-match") {
             guard let list = ETagList(value[...]) else { return nil }
             self.match = list
         }
-        if let value = fields.joined("if-none-match") {
+        if let value = headers.joined("if-none-match") {
             guard let list = ETagList(value[...]) else { return nil }
             self.noneMatch = list
         }
-        self.modifiedSince = fields.first("if-modified-since").flatMap(HTTPDate.parse)
-        self.unmodifiedSince = fields.first("if-unmodified-since").flatMap(HTTPDate.parse)
-        if let value = fields.first("if-range") {
+        self.modifiedSince = headers.first("if-modified-since").flatMap(HTTPDate.parse)
+        self.unmodifiedSince = headers.first("if-unmodified-since").flatMap(HTTPDate.parse)
+        if let value = headers.first("if-range") {
             self.rangeValidator = ETag.parse(value).map { .tag($0) } ?? .other
         }
     }

@@ -15,7 +15,7 @@ struct HeadScan: Sendable {
 
     /// Where the message begins: behind the one empty line that is skipped.
     private(set) var start = 0
-    private(set) var lines: [FieldLine] = []
+    private(set) var lines: [HeaderLine] = []
     private(set) var facts = FramingFacts()
 
     private var lineStart = 0
@@ -80,7 +80,7 @@ struct HeadScan: Sendable {
 
         if self.lines.isEmpty { self.lines.reserveCapacity(16) }
         self.lines.append(
-            FieldLine(
+            HeaderLine(
                 nameStart: UInt16(line.lowerBound - self.start),
                 nameCount: UInt16(colon - line.lowerBound),
                 valueStart: UInt16(start - self.start), valueCount: UInt16(end - start)))
@@ -88,7 +88,7 @@ struct HeadScan: Sendable {
     }
 
     /// Copies the head out, with names in lower case.
-    func fields(_ bytes: UnsafeRawBufferPointer, end: Int) -> Fields {
+    func headers(_ bytes: UnsafeRawBufferPointer, end: Int) -> Headers {
         let count = end - self.start
         let head = [UInt8](unsafeUninitializedCapacity: count) { copy, initialized in
             let target = UnsafeMutableRawBufferPointer(copy)
@@ -100,6 +100,6 @@ struct HeadScan: Sendable {
             }
             initialized = count
         }
-        return Fields(bytes: head, lines: self.lines)
+        return Headers(bytes: head, lines: self.lines)
     }
 }

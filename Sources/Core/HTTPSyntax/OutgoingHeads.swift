@@ -1,11 +1,11 @@
 /// A response to be sent: its status and those fields that do not frame it.
 package struct OutgoingResponse: Equatable, Sendable {
     package var status: Status
-    package var fields: FieldBlock
+    package var headers: HeaderBlock
 
-    package init(_ status: Status, fields: FieldBlock = FieldBlock()) {
+    package init(_ status: Status, headers: HeaderBlock = HeaderBlock()) {
         self.status = status
-        self.fields = fields
+        self.headers = headers
     }
 
     /// Appends the head as text (RFC 9112 §4), with the fields that frame the message.
@@ -28,7 +28,7 @@ package struct OutgoingResponse: Equatable, Sendable {
             output.append(contentsOf: date)
         }
         output.append(text: "\r\n")
-        output.append(contentsOf: self.fields.bytes)
+        output.append(contentsOf: self.headers.bytes)
         output.append(framing, connection)
     }
 }
@@ -40,12 +40,12 @@ package struct OutgoingRequest: Equatable, Sendable {
     package let target: String
     /// The value of the Host field.
     package let host: String
-    package var fields: FieldBlock
+    package var headers: HeaderBlock
 
     /// Refuses what would not be one well-formed head.
     package init(
-        _ method: Method, target: String, host: String, fields: FieldBlock = FieldBlock()
-    ) throws(FieldFault) {
+        _ method: Method, target: String, host: String, headers: HeaderBlock = HeaderBlock()
+    ) throws(HeaderError) {
         let name = method.description
         guard !name.isEmpty, name.utf8.count <= Method.longestBytes,
             name.utf8.allSatisfy(ByteClass.isToken)
@@ -59,7 +59,7 @@ package struct OutgoingRequest: Equatable, Sendable {
         self.method = method
         self.target = target
         self.host = host
-        self.fields = fields
+        self.headers = headers
     }
 
     /// Appends the head as text (RFC 9112 §3), with the fields that frame the message.
@@ -73,7 +73,7 @@ package struct OutgoingRequest: Equatable, Sendable {
         output.append(text: " HTTP/1.1\r\nHost: ")
         output.append(contentsOf: self.host.utf8)
         output.append(text: "\r\n")
-        output.append(contentsOf: self.fields.bytes)
+        output.append(contentsOf: self.headers.bytes)
         if expectsContinue { output.append(text: "Expect: 100-continue\r\n") }
         output.append(framing, connection)
     }

@@ -2,7 +2,7 @@
 /// the accessors return are slices of that copy.
 package struct RequestHead: Sendable {
     package let method: Method
-    package private(set) var fields: Fields
+    package private(set) var headers: Headers
     /// 0 or 1.
     package let minorVersion: UInt8
     package let framing: BodyFraming
@@ -17,20 +17,20 @@ package struct RequestHead: Sendable {
     let hostRange: Range<Int>?
 
     /// The target exactly as it was sent: signatures are over these bytes.
-    package var target: ArraySlice<UInt8> { self.fields.bytes[self.targetRange] }
+    package var target: ArraySlice<UInt8> { self.headers.bytes[self.targetRange] }
 
     /// The path as it was sent: nothing decoded, no dots or slashes removed. It begins with a
     /// slash, except for `OPTIONS *`, where it is `*`.
     package var path: ArraySlice<UInt8> {
-        self.pathRange.isEmpty ? [ByteClass.slash] : self.fields.bytes[self.pathRange]
+        self.pathRange.isEmpty ? [ByteClass.slash] : self.headers.bytes[self.pathRange]
     }
 
     /// What follows the first `?` of the target, as it was sent; nil when there is none.
-    package var query: ArraySlice<UInt8>? { self.queryRange.map { self.fields.bytes[$0] } }
+    package var query: ArraySlice<UInt8>? { self.queryRange.map { self.headers.bytes[$0] } }
 
     /// The authority that the request is for: of the target when that is a whole URI, else of the
     /// Host field (RFC 9112 §3.2.2). Nil only in HTTP/1.0.
-    package var host: ArraySlice<UInt8>? { self.hostRange.map { self.fields.bytes[$0] } }
+    package var host: ArraySlice<UInt8>? { self.hostRange.map { self.headers.bytes[$0] } }
 
     /// What the body's length is said to be; nil when it is chunked.
     package var contentLength: UInt64? {
@@ -45,10 +45,10 @@ package struct RequestHead: Sendable {
 
     /// The same head with more fields after its own; nil when that is longer than a head may be.
     /// Names are in lower case.
-    package func adding(_ fields: [(name: [UInt8], value: [UInt8])]) -> RequestHead? {
-        guard let all = self.fields.adding(fields) else { return nil }
+    package func adding(_ headers: [(name: [UInt8], value: [UInt8])]) -> RequestHead? {
+        guard let all = self.headers.adding(headers) else { return nil }
         var head = self
-        head.fields = all
+        head.headers = all
         return head
     }
 }
@@ -123,7 +123,7 @@ package struct RequestParser: Sendable {
             range.lowerBound - scan.start..<range.upperBound - scan.start
         }
         let head = RequestHead(
-            method: line.method, fields: scan.fields(bytes, end: end),
+            method: line.method, headers: scan.headers(bytes, end: end),
             minorVersion: line.minorVersion, framing: framing,
             keepsAlive: facts.outlives(minorVersion: line.minorVersion),
             // An HTTP/1.0 client does not wait (RFC 9110 §10.1.1).

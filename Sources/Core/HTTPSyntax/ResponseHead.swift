@@ -1,7 +1,7 @@
 /// The head of a response as a client reads it (RFC 9112 §4).
 package struct ResponseHead: Sendable {
     package let status: Status
-    package let fields: Fields
+    package let headers: Headers
     /// 0 or 1.
     package let minorVersion: UInt8
     package let framing: BodyFraming
@@ -77,7 +77,7 @@ package struct ResponseParser: Sendable {
         }
         let outlives = facts.outlives(minorVersion: line.minorVersion)
         let head = ResponseHead(
-            status: line.status, fields: scan.fields(bytes, end: end),
+            status: line.status, headers: scan.headers(bytes, end: end),
             minorVersion: line.minorVersion, framing: framing,
             keepsAlive: outlives && framing != .untilClose, statedLength: facts.contentLength)
         return .head(head, consumed: end)

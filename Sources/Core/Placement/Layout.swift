@@ -47,7 +47,7 @@ package struct Layout: Equatable, Sendable {
     package init(
         version: LayoutVersion, replicaCount: Int, partitionBits: Int, nodes: [NodeDescriptor],
         homeSets: [[NodeID]], assignment: [UInt16]
-    ) throws(LayoutFault) {
+    ) throws(LayoutError) {
         guard Self.partitionBitsRange.contains(partitionBits) else {
             throw .partitionBitsOutOfRange(partitionBits)
         }
@@ -100,7 +100,7 @@ package struct Layout: Equatable, Sendable {
 }
 
 /// Why no layout can be made for some nodes, or why a table is not a valid layout.
-package enum LayoutFault: Error, Equatable, Sendable {
+package enum LayoutError: Error, Equatable, Sendable {
     /// There is no active node.
     case noNodes
     /// There are two active nodes. Such a cluster could not survive a failure of either node.

@@ -35,7 +35,7 @@ package enum LayoutBuilder {
     /// node.
     package static func build(
         version: LayoutVersion, nodes: [NodeDescriptor], partitionBits: Int = 16
-    ) throws(LayoutFault) -> Layout {
+    ) throws(LayoutError) -> Layout {
         guard Layout.partitionBitsRange.contains(partitionBits) else {
             throw .partitionBitsOutOfRange(partitionBits)
         }
@@ -71,14 +71,14 @@ package enum LayoutBuilder {
     }
 
     /// Makes the layout that follows `old` for these nodes. It brings every node near its share,
-    /// and moves few copies (`LayoutChange.leastMoves` is the lower bound).
+    /// and moves few copies (`LayoutChange.minMoves` is the lower bound).
     ///
     /// If the number of homes changes, between a cluster of one node and one of three or more, this
     /// builds a new table. That moves no more copies than necessary, because all copies are on one
     /// node.
     package static func rebuild(
         from old: Layout, nodes: [NodeDescriptor]
-    ) throws(LayoutFault) -> Layout {
+    ) throws(LayoutError) -> Layout {
         let active = nodes.filter { $0.state == .active }
         let replicaCount = try Self.replicaCount(of: active)
         guard replicaCount == old.replicaCount else {
@@ -96,7 +96,7 @@ package enum LayoutBuilder {
             assignment: assignment)
     }
 
-    static func replicaCount(of active: [NodeDescriptor]) throws(LayoutFault) -> Int {
+    static func replicaCount(of active: [NodeDescriptor]) throws(LayoutError) -> Int {
         guard active.count <= Self.activeNodeLimit else { throw .tooManyNodes(active.count) }
         for node in active where !(1...NodeDescriptor.weightLimit).contains(node.weight) {
             throw .weightOutOfRange(node.id)

@@ -13,14 +13,14 @@ package struct LayoutChange: Equatable, Sendable {
     package let copiesMoved: Int
     /// The fewest copies that must be made to bring every node as near to its share as a rebuild
     /// does.
-    package let leastMoves: Int
+    package let minMoves: Int
     /// `copiesMoved` as a fraction of all copies.
     package let fractionMoved: Double
     package let before: LayoutFigures
     package let after: LayoutFigures
 
     /// Throws if the layouts belong to different clusters, with different numbers of partitions.
-    package init(from old: Layout, to new: Layout) throws(LayoutFault) {
+    package init(from old: Layout, to new: Layout) throws(LayoutError) {
         guard old.partitionBits == new.partitionBits else {
             throw .differentPartitionBits(old.partitionBits, new.partitionBits)
         }
@@ -47,11 +47,11 @@ package struct LayoutChange: Equatable, Sendable {
             NodeChange(node: $0, copiesGained: gained[$0] ?? 0, copiesLost: lost[$0] ?? 0)
         }
         self.copiesMoved = moves.reduce(0) { $0 + $1.joining.count }
-        self.leastMoves =
+        self.minMoves =
             LayoutRebuild(
                 old: old, active: new.nodes.filter { $0.state == .active },
                 replicaCount: new.replicaCount
-            ).leastMoves
+            ).minMoves
         self.fractionMoved =
             Double(self.copiesMoved) / Double(new.replicaCount * new.partitionCount)
         self.before = old.figures

@@ -23,7 +23,7 @@ extension Layout: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let start = reader.offset
         let format = try reader.read(UInt8.self)
         guard format == Self.formatVersion else { throw .unknownVersion(Int(format)) }
@@ -34,7 +34,7 @@ extension Layout: WireMessage {
             throw .invalid(field: "partition bits", offset: reader.offset - 1)
         }
         let nodes = try reader.readArray(field: "nodes", limit: Self.nodeLimit) {
-            (reader) throws(FormatFault) in try NodeDescriptor(from: &reader)
+            (reader) throws(FormatError) in try NodeDescriptor(from: &reader)
         }
         let setCount = Int(try reader.read(UInt32.self))
         guard setCount <= Self.homeSetLimit else {
@@ -59,7 +59,7 @@ extension Layout: WireMessage {
 
     private static func readAssignment(
         count: Int, isWide: Bool, from reader: inout ByteReader
-    ) throws(FormatFault) -> [UInt16] {
+    ) throws(FormatError) -> [UInt16] {
         guard isWide else { return try reader.readRaw(count).map { UInt16($0) } }
         guard reader.remaining >= 2 * count else { throw .truncated(offset: reader.offset) }
         var assignment: [UInt16] = []

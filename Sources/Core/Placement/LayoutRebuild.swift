@@ -99,7 +99,7 @@ struct LayoutRebuild {
     /// The fewest copies that any layout within the bounds moves. Members with too few partitions
     /// must gain some. If the number of copies stays the same, members with too many must also lose
     /// some.
-    var leastMoves: Int {
+    var minMoves: Int {
         var shortage = 0
         var excess = 0
         for member in self.members.indices {

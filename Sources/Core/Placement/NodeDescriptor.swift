@@ -65,7 +65,7 @@ extension NodeDescriptor: WireMessage {
         writer.write(self.state.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let id = NodeID(try reader.read(UInt32.self))
         let zone = try reader.readString(field: "zone", limit: Self.zoneLimitBytes)
         let weightOffset = reader.offset

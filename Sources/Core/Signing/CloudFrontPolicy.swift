@@ -1,4 +1,4 @@
-internal import Documents
+internal import Formats
 internal import Primitives
 
 /// Why a policy that was signed for CloudFront allows nothing here.

@@ -123,7 +123,7 @@ package struct IPNetwork: Hashable, Sendable {
         writer.writeRaw(self.address.bytes)
     }
 
-    static func read(_ reader: inout ByteReader) throws(FormatFault) -> IPNetwork {
+    static func read(_ reader: inout ByteReader) throws(FormatError) -> IPNetwork {
         let at = reader.offset
         let family = try reader.read(UInt8.self)
         guard family == 4 || family == 6 else { throw .invalid(field: "network", offset: at) }

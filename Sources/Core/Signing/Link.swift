@@ -63,7 +63,7 @@ package struct Link: Equatable, Sendable {
             let policyBytes = Base64.decodeForURL(policyText),
             let signature = Base64.decodeForURL(signatureText), signature.count == 64
         else { throw .malformed }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             return Link(policy: try LinkPolicy(decoding: policyBytes), signature: signature)
         } catch { throw .malformed }
     }
@@ -191,7 +191,7 @@ package struct LinkSigner: Sendable {
     package func link(for policy: LinkPolicy) -> Link? {
         let encoded = policy.encoded()
         let decoded: LinkPolicy
-        do throws(FormatFault) { decoded = try LinkPolicy(decoding: encoded) } catch { return nil }
+        do throws(FormatError) { decoded = try LinkPolicy(decoding: encoded) } catch { return nil }
         guard decoded == policy, policy.notBeforeSeconds < policy.expirySeconds,
             Base64.encodeForURL(encoded).utf8.count <= LinkPolicy.sizeLimitBytes
         else { return nil }

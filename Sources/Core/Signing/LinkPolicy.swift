@@ -60,11 +60,11 @@ package enum LinkPath: Hashable, Sendable {
 package struct LinkEpochs: Hashable, Sendable {
     /// Of the bucket: raised to withdraw all its links.
     package var bucket: Epoch
-    /// Of the person who made the link: changes to withdraw all of that person's links.
-    package var maker: Epoch
-    package init(bucket: Epoch, maker: Epoch) {
+    /// Of the user who made the link: changes to withdraw all of that user's links.
+    package var creator: Epoch
+    package init(bucket: Epoch, creator: Epoch) {
         self.bucket = bucket
-        self.maker = maker
+        self.creator = creator
     }
 }
 

@@ -24,14 +24,14 @@ extension LinkPolicy {
         writer.write(self.notBeforeSeconds)
         writer.write(self.expirySeconds)
         writer.write(self.epochs.bucket.rawValue)
-        writer.write(self.epochs.maker.rawValue)
+        writer.write(self.epochs.creator.rawValue)
         writer.writeOptional(self.network) { $1.write(to: &$0) }
         writer.writeOptional(self.bodyLimitBytes) { $0.write($1) }
         writer.writeOptional(self.version) { $0.writeBytes($1) }
         return writer.bytes
     }
 
-    package init(decoding bytes: [UInt8]) throws(FormatFault) {
+    package init(decoding bytes: [UInt8]) throws(FormatError) {
         var reader = ByteReader(bytes)
         let format = try reader.read(UInt8.self)
         guard format == Self.formatVersion else { throw .unknownVersion(Int(format)) }
@@ -48,18 +48,18 @@ extension LinkPolicy {
             notBeforeSeconds: try reader.read(), expirySeconds: try reader.read(),
             epochs: LinkEpochs(
                 bucket: Epoch(try reader.read(UInt64.self)),
-                maker: Epoch(try reader.read(UInt64.self))),
+                creator: Epoch(try reader.read(UInt64.self))),
             network: try reader.readOptional(IPNetwork.read),
-            bodyLimitBytes: try reader.readOptional { reader throws(FormatFault) in
+            bodyLimitBytes: try reader.readOptional { reader throws(FormatError) in
                 try reader.read(UInt64.self)
             },
-            version: try reader.readOptional { reader throws(FormatFault) in
+            version: try reader.readOptional { reader throws(FormatError) in
                 Array(try reader.readBytes(field: "version", limit: Self.versionLimitBytes))
             })
         try reader.finish()
     }
 
-    private static func readPath(_ reader: inout ByteReader) throws(FormatFault) -> LinkPath {
+    private static func readPath(_ reader: inout ByteReader) throws(FormatError) -> LinkPath {
         let at = reader.offset
         let isPrefix = try reader.readBool(field: "path kind")
         let bytes = Array(try reader.readBytes(field: "path", limit: Self.pathLimitBytes))

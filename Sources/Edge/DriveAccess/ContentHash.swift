@@ -26,13 +26,13 @@ final class HashedBody: BodySource {
 
     var verifiedChecksums: [ObjectChecksum] { self.source.verifiedChecksums }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
         self.update(bytes[...])
         return bytes
     }
 
-    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyFault) -> Int {
+    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int {
         let count = try await self.source.read(into: &bytes, at: part)
         self.update(bytes[part.lowerBound..<(part.lowerBound + count)])
         return count

@@ -36,7 +36,7 @@ extension DriveAccess {
     /// - Parameter stepTimeout: for a file.
     package func copy(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
         guard !source.item.isFolder else {
             return try await self.finish(copy, of: source, isMove: false, on: loop)
@@ -49,7 +49,7 @@ extension DriveAccess {
     /// replaced gets only the current content.
     package func move(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let source = try await self.source(of: copy, deadline: loop.now + stepTimeout)
         // A job replaces nothing.
         guard !source.item.isFolder, copy.precondition != .absent else {
@@ -73,7 +73,7 @@ extension DriveAccess {
     func copyVersions(
         of source: DriveItem, to target: DriveItem, by mover: LiveSubject, on loop: any EventLoop,
         stepTimeout: Duration
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         let path = ItemPath(from: source.number)
         var subject = try await mover.current(deadline: loop.now + stepTimeout)
         let versions = try await self.ask(
@@ -85,7 +85,7 @@ extension DriveAccess {
             upload.details = version.file.details
             upload.imported = ImportedVersion(version, rank: UInt16(rank))
             let found: FoundItem
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 found = try await self.find(
                     path, version: version.file.head.version, in: source.drive, for: subject,
                     withBytes: true, deadline: loop.now + stepTimeout)
@@ -95,7 +95,7 @@ extension DriveAccess {
                 continue
             }
             guard let object = found.object else { continue }
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 _ = try await self.transfer(
                     object, from: source.drive, as: upload, on: loop, stepTimeout: stepTimeout)
             } catch {
@@ -112,7 +112,7 @@ extension DriveAccess {
     func deleteMoved(
         _ source: DriveItem, unchangedSince change: VersionID, by subject: Subject,
         stepTimeout: Duration
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         _ = try await self.change(
             DeleteItem(
                 ItemPath(from: source.number), in: source.drive, by: subject,
@@ -131,7 +131,7 @@ extension DriveAccess {
 
     private func source(
         of copy: Copy, deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let place = try await self.find(
             copy.source, in: copy.sourceDrive, for: copy.subject, deadline: deadline
         ).place
@@ -141,8 +141,8 @@ extension DriveAccess {
 
     private func finish(
         _ copy: Copy, of source: LocatedItem, isMove: Bool, on loop: any EventLoop
-    ) async throws(DriveFault) -> LocatedItem {
-        do throws(AccessFault) { try await self.bytes.metadata.lease?.validate() } catch {
+    ) async throws(DriveError) -> LocatedItem {
+        do throws(AccessError) { try await self.bytes.metadata.lease?.validate() } catch {
             throw .access(error)
         }
         return try await DriveJobs(self, for: copy.subject, on: loop).finish(
@@ -152,7 +152,7 @@ extension DriveAccess {
 
     private func copy(
         file: Item, _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         // The log of the other drive has the new files.
         if copy.sourceDrive != copy.targetDrive, !copy.isPart {
             self.reads.noteCopy(of: file, in: copy.sourceDrive, by: copy.subject, on: loop)
@@ -163,7 +163,7 @@ extension DriveAccess {
     /// Copies a folder without what is in it.
     package func createFolder(
         _ copy: Copy, of source: Item, on loop: any EventLoop, _ timeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let folder = try await self.change(
             CreateFolder(
                 copy.target, in: copy.targetDrive, by: copy.subject,
@@ -179,7 +179,7 @@ extension DriveAccess {
 
     private func copyFile(
         _ copy: Copy, on loop: any EventLoop, stepTimeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         guard copy.sourceDrive != copy.targetDrive else {
             return try await self.change(
                 CopyFile(
@@ -206,18 +206,18 @@ extension DriveAccess {
     private func transfer(
         _ object: FoundObject, from drive: BucketName, as upload: Upload, on loop: any EventLoop,
         stepTimeout: Duration
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         var upload = upload
         upload.attributes = object.head.attributes
         upload.stated.sizeBytes = object.head.size
         let body: ObjectBody
-        do throws(AccessFault) {
+        do throws(AccessError) {
             body = ObjectBody(
                 try await self.bytes.read(
                     object, in: drive, on: loop, deadline: loop.now + stepTimeout))
         } catch { throw .access(error) }
-        do throws(DriveFault) {
+        do throws(DriveError) {
             return try await self.store(body, upload, on: loop, deadline: loop.now + stepTimeout)
-        } catch { throw body.fault.map { .access($0) } ?? error }
+        } catch { throw body.error.map { .access($0) } ?? error }
     }
 }

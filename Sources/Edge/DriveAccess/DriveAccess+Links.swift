@@ -28,7 +28,7 @@ extension DriveAccess {
     /// Makes a link. Returns the secret that opens it, which nobody can ask for again.
     package func make(
         _ link: NewLink, deadline: Instant
-    ) async throws(DriveFault) -> PersonalSecret {
+    ) async throws(DriveError) -> PersonalSecret {
         let secret = PersonalSecret(
             .link, in: link.drive.slot,
             random: self.environment.randomBytes(PersonalSecret.randomBytes))
@@ -47,7 +47,7 @@ extension DriveAccess {
     package func change(
         _ link: DriveLink, _ changes: LinkChanges, password: NewSetting<String>? = nil,
         by subject: Subject, deadline: Instant
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         var changes = changes
         if let password {
             changes.password = NewSetting(try await self.record(of: password.value, for: subject))
@@ -57,7 +57,7 @@ extension DriveAccess {
             deadline: deadline)
     }
 
-    private func record(of password: String?, for subject: Subject) async throws(DriveFault)
+    private func record(of password: String?, for subject: Subject) async throws(DriveError)
         -> PasswordRecord?
     {
         guard let password else { return nil }
@@ -74,7 +74,7 @@ extension DriveAccess {
     package func count(
         _ step: CountDownload.Step, of ticket: DownloadTicket, sizeBytes: UInt64,
         by link: DriveLink, deadline: Instant
-    ) async throws(DriveFault) -> Bool {
+    ) async throws(DriveError) -> Bool {
         let count = CountDownload(
             step, of: ticket, sizeBytes: sizeBytes, by: link.token, in: link.item.drive.slot)
         return try await self.submit(count, deadline: deadline) == .downloadCounted
@@ -93,10 +93,10 @@ extension DriveAccess {
     /// - Parameter address: the client's, for the audit log.
     package func link(
         _ text: String, address: String, deadline: Instant
-    ) async throws(DriveFault) -> OpenedLink? {
+    ) async throws(DriveError) -> OpenedLink? {
         guard let secret = PersonalSecret(text), secret.kind == .link else { return nil }
         let link: DriveLink
-        do throws(DriveFault) {
+        do throws(DriveError) {
             link = try await self.ask(
                 DriveLinkQuery(SessionToken(of: text), in: secret.slot), deadline: deadline)
         } catch {
@@ -110,24 +110,24 @@ extension DriveAccess {
         subject.origin = RequestOrigin(
             address: address,
             label: link.label.isEmpty
-                ? "link" : "link: \(link.label)".prefix(bytes: CatalogLimits.personLabelBytes))
+                ? "link" : "link: \(link.label)".prefix(bytes: CatalogLimits.userLabelBytes))
         return OpenedLink(link: link, subject: subject)
     }
 
     /// Whether a link works, or why it doesn't.
     package enum LinkState: Equatable, Sendable {
-        /// - `maker`: the link's creator, with everything that they may do.
-        case works(maker: Subject)
+        /// - `creator`: the link's creator, with everything that they may do.
+        case works(creator: Subject)
         case expired
         /// It was used as often as it may.
         case usedUp
         /// What it opens is in the trash.
         case itemDeleted
-        case makerRemoved
+        case creatorRemoved
         /// The link works again when its creator is enabled.
-        case makerDisabled
+        case creatorDisabled
         /// The maker couldn't make it now.
-        case makerLostRole
+        case creatorLostRole
     }
 
     package struct ListedLink: Sendable {
@@ -138,19 +138,19 @@ extension DriveAccess {
     /// The links to an item, for a manager.
     package func links(
         to path: ItemPath, in drive: BucketName, for subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [ListedLink] {
+    ) async throws(DriveError) -> [ListedLink] {
         let links = try await self.ask(
             DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
         // All of them open the same item, so their makers alone make a difference.
-        var known: [PersonName: LinkState] = [:]
+        var known: [UserName: LinkState] = [:]
         var listed: [ListedLink] = []
         for link in links {
             var state: LinkState
-            if let former = known[link.maker] {
+            if let former = known[link.creator] {
                 state = former
             } else {
                 state = try await self.state(of: link, deadline: deadline)
-                known[link.maker] = state
+                known[link.creator] = state
             }
             if link.isUsedUp { state = .usedUp }
             if self.hasExpired(link) { state = .expired }
@@ -163,7 +163,7 @@ extension DriveAccess {
     /// The subject must be an editor, and gets the links themselves only as a manager.
     package func nestedLinks(
         below item: DriveItem, for subject: Subject, limit: Int, deadline: Instant
-    ) async throws(DriveFault) -> (count: Int, links: [DriveLink]) {
+    ) async throws(DriveError) -> (count: Int, links: [DriveLink]) {
         var (count, links, start) = (0, [DriveLink](), [UInt8]())
         repeat {
             let page = try await self.ask(
@@ -183,23 +183,23 @@ extension DriveAccess {
     /// Whether the maker of a link could still make it.
     private func state(
         of link: DriveLink, deadline: Instant
-    ) async throws(DriveFault) -> LinkState {
-        do throws(DriveFault) {
-            let creator = try await self.ask(PersonQuery(link.maker), deadline: deadline)
+    ) async throws(DriveError) -> LinkState {
+        do throws(DriveError) {
+            let creator = try await self.ask(UserQuery(link.creator), deadline: deadline)
             guard !creator.isDisabled else {
-                return creator.isRemoved ? .makerRemoved : .makerDisabled
+                return creator.isRemoved ? .creatorRemoved : .creatorDisabled
             }
-            var maker = Subject(link.maker)
-            maker.teams = creator.teams
+            var subject = Subject(link.creator)
+            subject.teams = creator.teams
             let place = try await self.find(
-                ItemPath(from: link.item.number), in: link.item.drive, for: maker,
+                ItemPath(from: link.item.number), in: link.item.drive, for: subject,
                 deadline: deadline
             ).place
-            guard place.role >= .manager else { return .makerLostRole }
-            return place.isPresent ? .works(maker: maker) : .itemDeleted
+            guard place.role >= .manager else { return .creatorLostRole }
+            return place.isPresent ? .works(creator: subject) : .itemDeleted
         } catch {
             guard case .refused = error else { throw error }
-            return .makerLostRole
+            return .creatorLostRole
         }
     }
 }
@@ -207,6 +207,6 @@ extension DriveAccess {
 extension DriveLink {
     /// Whether it allows no further download.
     package var isUsedUp: Bool {
-        self.terms.mostDownloads.map { self.downloads.count >= $0 } ?? false
+        self.terms.maxDownloads.map { self.downloads.count >= $0 } ?? false
     }
 }

@@ -2,21 +2,21 @@ import Catalog
 import ObjectAccess
 import Primitives
 
-/// Which drives and shared items a person can open, and where items are.
+/// Which drives and shared items a user can open, and where items are.
 extension DriveAccess {
-    /// What others share with the person or one of their teams now, hidden items included.
+    /// What others share with the user or one of their teams now, hidden items included.
     package func shares(
         with subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [Share] {
+    ) async throws(DriveError) -> [Share] {
         var shares: [Share] = []
-        for recipient in [subject.person] + subject.teams.map(\.team) {
+        for recipient in [subject.user] + subject.teams.map(\.team) {
             var last: DriveItem?
             while true {
                 let page = try await self.ask(
                     SharesQuery(with: recipient, after: last), deadline: deadline)
-                // People may share with their own teams.
+                // Users may share with their own teams.
                 shares += page.filter {
-                    $0.ended == nil && $0.notice.sharedBy != subject.person
+                    $0.ended == nil && $0.notice.sharedBy != subject.user
                 }
                 last = page.last?.notice.item
                 if page.count < CatalogLimits.listPage { break }
@@ -25,13 +25,13 @@ extension DriveAccess {
         return shares
     }
 
-    /// The drives of the person's teams.
+    /// The drives of the user's teams.
     package func teamDrives(
         of subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [BucketName] {
+    ) async throws(DriveError) -> [BucketName] {
         var drives: [BucketName] = []
         for team in subject.teams {
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 drives += try await self.bytes.buckets.listBuckets(
                     of: team.team.owner, deadline: deadline
                 ).filter(\.isDrive).map(\.name)
@@ -43,7 +43,7 @@ extension DriveAccess {
     /// Where items are. Left out are those that were deleted, and those that the subject may not see.
     package func places(
         of items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [DriveItem: LocatedItem] {
+    ) async throws(DriveError) -> [DriveItem: LocatedItem] {
         var known: Set<DriveItem> = []
         let wanted = items.filter { known.insert($0).inserted }
         var places: [DriveItem: LocatedItem] = [:]
@@ -52,7 +52,7 @@ extension DriveAccess {
             switch answer {
             case .success(let place): if place.isPresent { places[item] = place }
             case .failure(.refused): continue
-            case .failure(let fault): throw fault
+            case .failure(let error): throw error
             }
         }
         return places
@@ -61,8 +61,8 @@ extension DriveAccess {
     /// Finds many items, deleted ones included. Returns a result for each, in the given order.
     package func find(
         _ items: [DriveItem], for subject: Subject, deadline: Instant
-    ) async -> [Result<LocatedItem, DriveFault>] {
-        await Self.concurrently(items) { (item) async throws(DriveFault) in
+    ) async -> [Result<LocatedItem, DriveError>] {
+        await Self.concurrently(items) { (item) async throws(DriveError) in
             try await self.find(
                 ItemPath(from: item.number), in: item.drive, for: subject, deadline: deadline
             ).place

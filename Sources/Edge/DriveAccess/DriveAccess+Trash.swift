@@ -5,22 +5,22 @@ import Primitives
 /// Deleted items and old versions.
 extension DriveAccess {
     /// How many names are tried if others have taken that of the item.
-    private static let mostNames = 100
+    private static let maxNames = 100
 
     /// Brings an item back to where it was, or to the nearest folder that is left. If its name is taken, it gets another.
     package func restore(
         _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let path = ItemPath(from: item.number)
         let found = try await self.find(path, in: item.drive, for: subject, deadline: deadline)
         guard !found.place.isPresent else { throw .refused(.noSuchItem) }
         let folder = found.place.folderToRestoreTo
-        for count in 0..<Self.mostNames {
+        for count in 0..<Self.maxNames {
             let mark = count == 0 ? "" : count == 1 ? " (restored)" : " (restored \(count))"
             guard let name = found.item.name.with(mark, isFolder: found.item.isFolder) else {
                 break
             }
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 return try await self.change(
                     MoveItem(
                         path, to: ItemPath(from: folder, [name]), in: item.drive, by: subject),
@@ -39,7 +39,7 @@ extension DriveAccess {
     package func restore(
         _ items: [(place: LocatedItem, drive: BucketName)], by subject: Subject,
         stepTimeout: Duration
-    ) async -> [Result<LocatedItem, DriveFault>] {
+    ) async -> [Result<LocatedItem, DriveError>] {
         struct Name: Hashable {
             let folder: DriveItem
             let key: [UInt8]
@@ -55,9 +55,9 @@ extension DriveAccess {
             let isLatest = names.insert(Name(folder: folder, key: place.item.name.key)).inserted
             rounds[2 * place.folders.count + (isLatest ? 0 : 1), default: []].append(index)
         }
-        var results = items.map { Result<LocatedItem, DriveFault>.success($0.place) }
+        var results = items.map { Result<LocatedItem, DriveError>.success($0.place) }
         for (_, round) in rounds.sorted(by: { $0.key < $1.key }) {
-            let restored = await Self.concurrently(round) { (index) async throws(DriveFault) in
+            let restored = await Self.concurrently(round) { (index) async throws(DriveError) in
                 try await self.restoreUnlessPresent(
                     DriveItem(items[index].place.item.number, in: items[index].drive), by: subject,
                     deadline: self.environment.now + stepTimeout)
@@ -69,8 +69,8 @@ extension DriveAccess {
 
     private func restoreUnlessPresent(
         _ item: DriveItem, by subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
-        do throws(DriveFault) {
+    ) async throws(DriveError) -> LocatedItem {
+        do throws(DriveError) {
             return try await self.restore(item, by: subject, deadline: deadline)
         } catch {
             guard error == .refused(.noSuchItem) else { throw error }
@@ -88,7 +88,7 @@ extension DriveAccess {
     package func deleteVersions(
         _ version: VersionID?, of path: ItemPath, in drive: BucketName, by subject: Subject,
         deadline: Instant
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         let oldest = version ?? VersionID(rawValue: 0)
         var latest: VersionID? = version ?? VersionID(rawValue: .max)
         while let start = latest {
@@ -105,7 +105,7 @@ extension DriveAccess {
     /// Deletes for good what was deleted from a drive.
     package func emptyTrash(
         of drive: BucketName, by subject: Subject, deadline: Instant
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         while true {
             switch try await self.submit(EmptyTrash(of: drive, by: subject), deadline: deadline) {
             case .trashLeft: continue
@@ -118,7 +118,7 @@ extension DriveAccess {
 }
 
 extension LocatedItem {
-    /// Where a deleted item was, or the nearest folder that is left. People who see nothing above a shared folder restore
+    /// Where a deleted item was, or the nearest folder that is left. Users who see nothing above a shared folder restore
     /// to that folder.
     package var folderToRestoreTo: ItemNumber {
         self.folders.prefix { $0.isPresent }.last?.number ?? self.top
@@ -127,14 +127,14 @@ extension LocatedItem {
 
 extension ItemName {
     /// What follows the last dot is a suffix up to this length. A longer one would leave no room for a mark.
-    private static let mostSuffixBytes = 32
+    private static let maxSuffixBytes = 32
 
     /// The name with a mark behind it, or before the suffix of a file. Nil if there is no such name.
     func with(_ mark: String, isFolder: Bool) -> ItemName? {
         let text = self.description
         let dot = isFolder ? nil : text.lastByteIndex(of: ".")
         let isSuffix = { (dot: String.Index) in
-            dot != text.startIndex && text[dot...].utf8.count <= Self.mostSuffixBytes
+            dot != text.startIndex && text[dot...].utf8.count <= Self.maxSuffixBytes
         }
         let end = dot.flatMap { isSuffix($0) ? $0 : nil } ?? text.endIndex
         let room =

@@ -7,9 +7,9 @@ extension DriveAccess {
     /// Begins to watch drives. The caller ends the watch by `bytes.driveWatchers.end`.
     package func watch(
         _ drives: Set<BucketName>, deadline: Instant
-    ) async throws(DriveFault) -> DriveWatch {
-        do throws(AccessFault) {
-            return try await self.bytes.metadata.asking { () throws(ClusterFault) in
+    ) async throws(DriveError) -> DriveWatch {
+        do throws(AccessError) {
+            return try await self.bytes.metadata.asking { () throws(ClusterError) in
                 try await self.bytes.driveWatchers.watch(Array(drives), deadline: deadline)
             }
         } catch { throw .access(error) }

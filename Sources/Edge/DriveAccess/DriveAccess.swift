@@ -4,16 +4,16 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// What a door can do with the drives of people.
+/// What a door can do with the drives of users.
 ///
-/// Each request asks the drive's group once, for one person. The group finds the item, decides what the
-/// person may do with it, and returns both. An edge remembers nothing of a tree.
+/// Each request asks the drive's group once, for one user. The group finds the item, decides what the
+/// user may do with it, and returns both. An edge remembers nothing of a tree.
 package final class DriveAccess: Sendable {
     private let objects: ObjectAccess
     package let passwords: PasswordHashing
     package let linkPasswords: LinkPasswords
     package let reads: ReadAudit
-    let pictures: Pictures
+    let thumbnails: Thumbnails
     /// The access of the whole process, if this one belongs to a request.
     private let shared: DriveAccess?
     package var environment: any Environment { self.objects.environment }
@@ -23,7 +23,7 @@ package final class DriveAccess: Sendable {
         self.passwords = PasswordHashing(objects.environment)
         self.linkPasswords = LinkPasswords(self.passwords, objects)
         self.reads = ReadAudit(objects)
-        self.pictures = Pictures()
+        self.thumbnails = Thumbnails()
         self.shared = nil
     }
 
@@ -33,19 +33,19 @@ package final class DriveAccess: Sendable {
         self.passwords = drives.passwords
         self.linkPasswords = drives.linkPasswords
         self.reads = drives.reads
-        self.pictures = drives.pictures
+        self.thumbnails = drives.thumbnails
         self.shared = drives.withoutLease
     }
 
     /// The access for work that outlives a request or is shared between requests.
     var withoutLease: DriveAccess { self.shared ?? self }
 
-    /// Asks the group of a drive or a person.
+    /// Asks the group of a drive or a user.
     package func ask<Asked: Query>(
         _ query: Asked, deadline: Instant
-    ) async throws(DriveFault) -> Asked.Answer {
+    ) async throws(DriveError) -> Asked.Answer {
         let result: QueryResult<Asked.Answer>
-        do throws(AccessFault) {
+        do throws(AccessError) {
             result = try await self.objects.metadata.query(query, deadline: deadline)
         } catch { throw .access(error) }
         switch result {
@@ -58,8 +58,8 @@ package final class DriveAccess: Sendable {
     /// Has a command decided, by the group of its slot.
     package func submit<Asked: Command>(
         _ command: Asked, deadline: Instant
-    ) async throws(DriveFault) -> Asked.Outcome {
-        do throws(AccessFault) {
+    ) async throws(DriveError) -> Asked.Outcome {
+        do throws(AccessError) {
             return try await self.objects.metadata.submit(command, deadline: deadline)
         } catch { throw .access(error) }
     }
@@ -67,7 +67,7 @@ package final class DriveAccess: Sendable {
     /// Has a change decided. Returns the item as the change left it.
     package func change<Asked: Command>(
         _ command: Asked, deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem where Asked.Outcome == DriveOutcome {
+    ) async throws(DriveError) -> LocatedItem where Asked.Outcome == DriveOutcome {
         let outcome = try await self.submit(command, deadline: deadline)
         switch outcome {
         case .itemChanged(let item): return item
@@ -83,16 +83,16 @@ package final class DriveAccess: Sendable {
     /// Makes a call for each input, several at a time, and returns the results in the inputs' order.
     package static func concurrently<Input: Sendable>(
         _ inputs: [Input],
-        call: @escaping @Sendable (Input) async throws(DriveFault) -> LocatedItem
-    ) async -> [Result<LocatedItem, DriveFault>] {
-        await withTaskGroup(of: (Int, Result<LocatedItem, DriveFault>).self) { group in
-            var results: [(Int, Result<LocatedItem, DriveFault>)] = []
+        call: @escaping @Sendable (Input) async throws(DriveError) -> LocatedItem
+    ) async -> [Result<LocatedItem, DriveError>] {
+        await withTaskGroup(of: (Int, Result<LocatedItem, DriveError>).self) { group in
+            var results: [(Int, Result<LocatedItem, DriveError>)] = []
             for (index, input) in inputs.enumerated() {
                 if index >= Self.maxConcurrentCalls, let result = await group.next() {
                     results.append(result)
                 }
                 group.addTask {
-                    do throws(DriveFault) {
+                    do throws(DriveError) {
                         let item = try await call(input)
                         return (index, .success(item))
                     } catch { return (index, .failure(error)) }
@@ -112,7 +112,7 @@ package final class DriveAccess: Sendable {
         _ path: ItemPath, version: VersionID? = nil, in drive: BucketName,
         for subject: some SubjectConvertible,
         withBytes: Bool = false, deadline: Instant
-    ) async throws(DriveFault) -> FoundItem {
+    ) async throws(DriveError) -> FoundItem {
         try await self.ask(
             ItemQuery(path, version: version, in: drive, for: subject, withManifest: withBytes),
             deadline: deadline)
@@ -148,13 +148,13 @@ package final class DriveAccess: Sendable {
     /// Stores a file. Returns when enough stores hold its bytes durably and the tree names them.
     package func store(
         _ source: any BodySource, _ upload: Upload, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let outcome: DriveOutcome
-        do throws(AccessFault) { try self.objects.bodies.checkSize(upload.stated) } catch {
+        do throws(AccessError) { try self.objects.bodies.checkSize(upload.stated) } catch {
             throw .access(error)
         }
         let bucket = try await self.open(upload.drive, deadline: deadline)
-        let isOwn = bucket.bucket.owner == upload.subject.person.owner
+        let isOwn = bucket.bucket.owner == upload.subject.user.owner
         // An old version doesn't count against the quota for files.
         if upload.imported == nil, !isOwn || upload.stated.sizeBytes ?? 0 > Self.largeFileBytes {
             try await self.checkRoom(for: upload, deadline: deadline)
@@ -162,7 +162,7 @@ package final class DriveAccess: Sendable {
         if !isOwn {
             self.requireWritePermission(at: upload.path, in: upload.drive, for: upload.subject)
         }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             outcome = try await self.store(
                 source, upload, in: bucket, on: loop, deadline: deadline)
         } catch { throw .access(error) }
@@ -175,8 +175,8 @@ package final class DriveAccess: Sendable {
     }
 
     /// The bucket of a drive, with its key.
-    func open(_ drive: BucketName, deadline: Instant) async throws(DriveFault) -> OpenBucket {
-        do throws(AccessFault) {
+    func open(_ drive: BucketName, deadline: Instant) async throws(DriveError) -> OpenBucket {
+        do throws(AccessError) {
             let bucket = try await self.objects.buckets.open(drive, deadline: deadline)
             if bucket.bucket.isDrive { return bucket }
         } catch {
@@ -187,7 +187,7 @@ package final class DriveAccess: Sendable {
 
     /// Throws if the group would refuse the file. It decides when the bytes are stored; but nobody should send, and no
     /// store should take, many bytes in vain. Owners send small files sooner than an answer could come.
-    private func checkRoom(for upload: Upload, deadline: Instant) async throws(DriveFault) {
+    private func checkRoom(for upload: Upload, deadline: Instant) async throws(DriveError) {
         let size = upload.stated.sizeBytes ?? 0
         let query = RoomQuery(for: size, at: upload.path, in: upload.drive, by: upload.subject)
         if let refusal = try await self.ask(query, deadline: deadline).refusal {
@@ -204,7 +204,7 @@ package final class DriveAccess: Sendable {
     func write(
         _ source: any BodySource, _ stated: StatedBody, _ attributes: ObjectAttributes,
         _ details: FileDetails, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> (NewFile, WrittenBody) {
+    ) async throws(AccessError) -> (NewFile, WrittenBody) {
         guard let key = Self.uploadKey else { brokenInvariant("a constant is a key") }
         let hashed = HashedBody.isOneBlock(stated) ? nil : HashedBody(source)
         let body = try await self.objects.write(
@@ -213,7 +213,7 @@ package final class DriveAccess: Sendable {
         var details = details
         details.contentHash = hashed?.contentHash ?? SHA256.hash(body.sha256)
         let file = NewFile(
-            size: body.sizeBytes, entityTag: body.entityTag, sha256: body.sha256,
+            size: body.sizeBytes, etag: body.etag, sha256: body.sha256,
             checksums: body.checksums, attributes: attributes, details: details)
         return (file, body)
     }
@@ -221,19 +221,19 @@ package final class DriveAccess: Sendable {
     private func store(
         _ source: any BodySource, _ upload: Upload, in bucket: OpenBucket, on loop: any EventLoop,
         deadline: Instant
-    ) async throws(AccessFault) -> DriveOutcome {
+    ) async throws(AccessError) -> DriveOutcome {
         let bodies = self.objects.bodies
         let sender = LiveSubject(upload.subject, self)
         let (file, body) = try await self.write(
             source, upload.stated, upload.attributes, upload.details, in: bucket, on: loop,
             deadline: deadline)
         let subject: Subject
-        do throws(DriveFault) {
+        do throws(DriveError) {
             subject = try await sender.current(deadline: body.commitDeadline)
         } catch {
             switch error {
             case .refused(let refusal): return .driveRefused(refusal)
-            case .access(let fault): throw fault
+            case .access(let failure): throw failure
             }
         }
         func put(_ content: FileContent) -> PutFile {
@@ -253,7 +253,7 @@ package final class DriveAccess: Sendable {
             return try await bodies.submit(
                 put(.upload(long.name.id, revision: long.revision, long.parts)), naming: long,
                 on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessFault) in outcome }
+            ) { (outcome) throws(AccessError) in outcome }
         }
     }
 
@@ -290,7 +290,7 @@ package final class DriveAccess: Sendable {
         self.bytes.metadata.lease?.require(requirement) { deadline in
             do {
                 return try await check(drives, try await live.current(deadline: deadline), deadline)
-            } catch DriveFault.refused {
+            } catch DriveError.refused {
                 return false
             }
         }

@@ -30,7 +30,7 @@ package struct DriveJobs: Sendable {
     package func start(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, makesFolders: Bool = false
-    ) async throws(DriveFault) -> DriveJob {
+    ) async throws(DriveError) -> DriveJob {
         try await self.run(
             try await self.prepare(
                 source, in: drive, to: target, in: targetDrive, isMove: isMove,
@@ -42,7 +42,7 @@ package struct DriveJobs: Sendable {
     package func finish(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, makesFolders: Bool = false
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let job = try await self.prepare(
             source, in: drive, to: target, in: targetDrive, isMove: isMove,
             makesFolders: makesFolders)
@@ -59,7 +59,7 @@ package struct DriveJobs: Sendable {
     private func prepare(
         _ source: LocatedItem, in drive: BucketName, to target: ItemPath,
         in targetDrive: BucketName, isMove: Bool, makesFolders: Bool
-    ) async throws(DriveFault) -> DriveJob {
+    ) async throws(DriveError) -> DriveJob {
         let deadline = self.loop.now + Self.stepTimeout
         guard let name = target.names.last else { throw .refused(.nameTaken) }
         let above = ItemPath(from: target.start, target.names.dropLast())
@@ -79,7 +79,7 @@ package struct DriveJobs: Sendable {
         {
             throw .refused(.insideItself)
         }
-        do throws(DriveFault) {
+        do throws(DriveError) {
             _ = try await self.drives.find(
                 target, in: targetDrive, for: self.subject, deadline: deadline)
             throw .refused(.nameTaken)
@@ -91,21 +91,21 @@ package struct DriveJobs: Sendable {
         let now = self.drives.environment.wallClock
         let id = self.drives.environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         return DriveJob(
-            id, of: self.subject.person, started: now,
+            id, of: self.subject.user, started: now,
             source: DriveItem(source.item.number, in: drive), sourceChange: source.item.change,
             target: DriveItem(folder.item.number, in: targetDrive), name: name, isMove: isMove,
             totalItems: (sums?.files ?? 0) + (sums?.folders ?? 0) + 1,
             totalBytes: source.item.bytes)
     }
 
-    /// The person's jobs as they were written down last. If an edge has died, this one goes on with what it did.
-    package func jobs(deadline: Instant) async throws(DriveFault) -> [DriveJob] {
+    /// The user's jobs as they were written down last. If an edge has died, this one goes on with what it did.
+    package func jobs(deadline: Instant) async throws(DriveError) -> [DriveJob] {
         var jobs = try await self.drives.ask(
-            JobsQuery(of: self.subject.person), deadline: deadline)
+            JobsQuery(of: self.subject.user), deadline: deadline)
         for place in jobs.indices where jobs[place].state == .running {
             let silence = self.drives.environment.wallClock - jobs[place].updated
             guard silence > JobNews.silence else { continue }
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 jobs[place] = try await self.run(jobs[place], isTakenUp: true)
             } catch {
                 // Another edge was faster, or the next question tries again.
@@ -115,27 +115,27 @@ package struct DriveJobs: Sendable {
         return jobs
     }
 
-    /// Goes on with the jobs whose edges have died, of the person whom a `JobNews` names.
+    /// Goes on with the jobs whose edges have died, of the user whom a `JobNews` names.
     package static func takeUp(
         _ message: [UInt8], _ drives: DriveAccess, on loop: any EventLoop
     ) async {
-        let person: PersonName
-        do throws(FormatFault) { person = try JobNews(decoding: message).person } catch { return }
-        do throws(DriveFault) {
+        let user: UserName
+        do throws(FormatError) { user = try JobNews(decoding: message).user } catch { return }
+        do throws(DriveError) {
             let deadline = loop.now + Self.stepTimeout
-            var subject = Subject(person)
-            subject.teams = try await drives.ask(PersonQuery(person), deadline: deadline).teams
+            var subject = Subject(user)
+            subject.teams = try await drives.ask(UserQuery(user), deadline: deadline).teams
             subject.origin = RequestOrigin(address: "", label: "copy")
             _ = try await DriveJobs(drives, for: subject, on: loop).jobs(deadline: deadline)
         } catch {
-            // The leader of the person's group soon tells another edge.
+            // The leader of the user's group soon tells another edge.
         }
     }
 
     /// Writes the job down, and goes on with it in the background.
     private func run(
         _ job: DriveJob, isTakenUp: Bool = false
-    ) async throws(DriveFault) -> DriveJob {
+    ) async throws(DriveError) -> DriveJob {
         let record = JobRecord(job, self.drives, .always, isTakenUp: isTakenUp)
         guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
             throw .access(.unavailable("another edge goes on with the job"))
@@ -146,16 +146,16 @@ package struct DriveJobs: Sendable {
     }
 
     /// Who has the job done, as the group knows them now.
-    private func current() async throws(DriveFault) -> Subject {
+    private func current() async throws(DriveError) -> Subject {
         try await self.live.current(deadline: self.loop.now + Self.stepTimeout)
     }
 
-    private func finish(_ record: JobRecord) async -> Result<ItemNumber, DriveFault> {
+    private func finish(_ record: JobRecord) async -> Result<ItemNumber, DriveError> {
         var progress = record.job
         (progress.items, progress.bytes) = (0, 0)
-        let result: Result<ItemNumber, DriveFault>
+        let result: Result<ItemNumber, DriveError>
         var isCopied = false
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let copy = try await self.copy(&progress, record)
             isCopied = true
             if progress.isMove { try await self.deleteSource(of: progress) }
@@ -176,19 +176,19 @@ package struct DriveJobs: Sendable {
         return result
     }
 
-    private static func reason(_ fault: DriveFault) -> String {
-        switch fault {
+    private static func reason(_ error: DriveError) -> String {
+        switch error {
         case .refused(.noSuchItem), .refused(.noSuchDrive), .refused(.forbidden):
             "something was deleted meanwhile, or you have lost the right to it"
         case .refused(.quotaExceeded), .refused(.trashFull): "the drive is full"
         case .refused(.changed): "it changed while it was copied"
         case .refused(let refusal): "the drive refused it: \(refusal)"
-        case .access(let fault): "\(fault)"
+        case .access(let error): "\(error)"
         }
     }
 
     /// Ends a move. A source that has changed since its copy began stays where it is.
-    private func deleteSource(of job: DriveJob) async throws(DriveFault) {
+    private func deleteSource(of job: DriveJob) async throws(DriveError) {
         try await self.drives.deleteMoved(
             job.source, unchangedSince: job.sourceChange, by: try await self.current(),
             stepTimeout: Self.stepTimeout)
@@ -197,7 +197,7 @@ package struct DriveJobs: Sendable {
     /// Lets the old versions of a file follow its copy, if the job is a move.
     private func moveVersions(
         of file: Item, to copy: ItemNumber, _ job: DriveJob
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         guard job.isMove else { return }
         try await self.drives.copyVersions(
             of: DriveItem(file.number, in: job.source.drive),
@@ -205,12 +205,12 @@ package struct DriveJobs: Sendable {
             stepTimeout: Self.stepTimeout)
     }
 
-    /// Returns what the person should know of what was copied.
+    /// Returns what the user should know of what was copied.
     private func takeBack(_ job: DriveJob, _ record: JobRecord) async -> String {
         // The folder is the first item, maybe of an edge that has died. A file is copied as a whole or not at all.
         guard job.items > 0 || record.job.items > 0 else { return "" }
         let left = ". A part may be at \(job.name) in the drive \(job.target.drive)"
-        do throws(DriveFault) {
+        do throws(DriveError) {
             // Another edge may have taken the job over, and needs what is there.
             guard try await record.write(deadline: self.loop.now + Self.stepTimeout) else {
                 return left
@@ -222,7 +222,7 @@ package struct DriveJobs: Sendable {
 
     private func copy(
         _ job: inout DriveJob, _ record: JobRecord
-    ) async throws(DriveFault) -> ItemNumber {
+    ) async throws(DriveError) -> ItemNumber {
         let place = ItemPath(from: job.target.number, [job.name])
         let source = try await self.drives.find(
             ItemPath(from: job.source.number), in: job.source.drive, for: try await self.current(),
@@ -251,14 +251,14 @@ package struct DriveJobs: Sendable {
 
     private func copy(
         _ entries: [FolderWalk.Entry], into folder: ItemNumber, _ job: inout DriveJob
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         let wanted = job
-        var failure: DriveFault?
+        var failure: DriveError?
         var copied: [Int] = []
-        func take(_ result: (Int, DriveFault?)) {
-            if let fault = result.1 { failure = failure ?? fault } else { copied.append(result.0) }
+        func take(_ result: (Int, DriveError?)) {
+            if let error = result.1 { failure = failure ?? error } else { copied.append(result.0) }
         }
-        await withTaskGroup(of: (Int, DriveFault?).self) { group in
+        await withTaskGroup(of: (Int, DriveError?).self) { group in
             for (place, entry) in entries.enumerated() where failure == nil {
                 if place >= Self.together, let result = await group.next() { take(result) }
                 group.addTask { (place, await self.copy(entry, into: folder, wanted)) }
@@ -272,10 +272,10 @@ package struct DriveJobs: Sendable {
 
     private func copy(
         _ entry: FolderWalk.Entry, into folder: ItemNumber, _ job: DriveJob
-    ) async -> DriveFault? {
+    ) async -> DriveError? {
         let names = entry.path.splitBytes(separator: "/").compactMap { ItemName(String($0)) }
         let place = ItemPath(from: folder, names)
-        do throws(DriveFault) {
+        do throws(DriveError) {
             if entry.item.isFolder {
                 _ = try await self.createFolder(job, like: entry.item, at: place)
             } else {
@@ -288,7 +288,7 @@ package struct DriveJobs: Sendable {
 
     private func createFolder(
         _ job: DriveJob, like source: Item, at place: ItemPath, mayBeThere: Bool = true
-    ) async throws(DriveFault) -> ItemNumber {
+    ) async throws(DriveError) -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: source.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
@@ -300,13 +300,13 @@ package struct DriveJobs: Sendable {
     /// Copies a file, unless an edge that has died did so before.
     private func copy(
         _ job: DriveJob, _ item: Item, to place: ItemPath
-    ) async throws(DriveFault) -> ItemNumber {
+    ) async throws(DriveError) -> ItemNumber {
         var copy = DriveAccess.Copy(
             ItemPath(from: item.number), in: job.source.drive, to: place, in: job.target.drive,
             by: try await self.current())
         copy.makesFolders = true
         copy.isPart = true
-        do throws(DriveFault) {
+        do throws(DriveError) {
             return try await self.drives.copy(
                 copy, on: self.loop, stepTimeout: Self.stepTimeout
             ).item.number

@@ -39,7 +39,7 @@ struct FailedCopy {
         self.loop = loop
     }
 
-    func remove() async throws(DriveFault) -> Rest {
+    func remove() async throws(DriveError) -> Rest {
         let (source, target) = (self.job.source, self.job.target)
         let left = Rest.left(self.job.name, in: target.drive)
         // If the source is gone, the copy may be all that is left.
@@ -47,7 +47,7 @@ struct FailedCopy {
         else { return left }
         let place = ItemPath(from: target.number, [self.job.name])
         guard let copy = try await self.item(place, in: target.drive) else { return .gone }
-        guard copy.updatedBy == self.job.person else { return left }
+        guard copy.updatedBy == self.job.user else { return left }
         let owner = try await self.owner(of: target.drive)
         _ = try await self.drives.change(
             DeleteItem(ItemPath(from: copy.number), in: target.drive, by: owner),
@@ -65,7 +65,7 @@ struct FailedCopy {
     // MARK: Comparing
 
     /// Whether the source has everything that is in the copy.
-    private func isCovered(_ copy: Item, by original: Item) async throws(DriveFault) -> Bool {
+    private func isCovered(_ copy: Item, by original: Item) async throws(DriveError) -> Bool {
         var rest = [(copy, original)]
         while let (copy, original) = rest.popLast() {
             guard copy.isFolder, original.isFolder else {
@@ -90,7 +90,7 @@ struct FailedCopy {
 
     private func children(
         of folder: Item, in drive: BucketName
-    ) async throws(DriveFault) -> Children {
+    ) async throws(DriveError) -> Children {
         Children(
             folder: folder.number, drive: drive, subject: try await self.owner(of: drive),
             drives: self.drives, loop: self.loop)
@@ -118,7 +118,7 @@ struct FailedCopy {
             self.loop = loop
         }
 
-        mutating func next() async throws(DriveFault) -> Item? {
+        mutating func next() async throws(DriveError) -> Item? {
             if self.page.isEmpty, self.hasMore {
                 let page = try await self.drives.ask(
                     ChildrenQuery(
@@ -135,11 +135,11 @@ struct FailedCopy {
 
     // MARK: Rights
 
-    /// An item that isn't in the trash, even if the person can no longer see it.
+    /// An item that isn't in the trash, even if the user can no longer see it.
     private func item(
         _ path: ItemPath, in drive: BucketName
-    ) async throws(DriveFault) -> Item? {
-        do throws(DriveFault) {
+    ) async throws(DriveError) -> Item? {
+        do throws(DriveError) {
             let place = try await self.drives.find(
                 path, in: drive, for: try await self.owner(of: drive),
                 deadline: self.loop.now + Self.stepTimeout
@@ -151,13 +151,13 @@ struct FailedCopy {
         }
     }
 
-    /// The person with the right of a drive's owner, only to tidy up what the job itself has made. The person may have
+    /// The user with the right of a drive's owner, only to tidy up what the job itself has made. The user may have
     /// lost their own.
-    private func owner(of drive: BucketName) async throws(DriveFault) -> Subject {
+    private func owner(of drive: BucketName) async throws(DriveError) -> Subject {
         let owner = try await self.drives.open(drive, deadline: self.loop.now + Self.stepTimeout)
             .bucket.owner
-        var subject = Subject(self.subject.person)
-        subject.teams = PersonName(owner.text).map { [Membership(.manager, in: $0)] } ?? []
+        var subject = Subject(self.subject.user)
+        subject.teams = UserName(owner.text).map { [Membership(.manager, in: $0)] } ?? []
         subject.origin = RequestOrigin(
             address: self.subject.origin?.address ?? "", label: "failed copy")
         return subject
@@ -173,7 +173,7 @@ extension StoredFile {
             (self.details.contentHash, other.details.contentHash),
         ].filter { $0.0 != nil && $0.1 != nil }
         // Without a common hash, only a copy within the drive has the same tag.
-        guard !hashes.isEmpty else { return self.head.entityTag == other.head.entityTag }
+        guard !hashes.isEmpty else { return self.head.etag == other.head.etag }
         return hashes.allSatisfy { $0.0 == $0.1 }
     }
 }

@@ -3,7 +3,7 @@ import IORuntime
 import Primitives
 import Synchronization
 
-/// What the person's group knows of a job.
+/// What the user's group knows of a job.
 final class JobRecord: Sendable {
     /// When a job is written down.
     enum Occasion {
@@ -27,7 +27,7 @@ final class JobRecord: Sendable {
     private let state: Mutex<State>
 
     /// How often the end of a job is written if metadata doesn't answer.
-    private static let mostTries = 20
+    private static let maxTries = 20
     private static let timeout: Duration = .seconds(30)
 
     init(
@@ -43,7 +43,7 @@ final class JobRecord: Sendable {
     var job: DriveJob { self.state.withLock { $0.job } }
 
     /// False if another edge has taken the job over.
-    func write(deadline: Instant) async throws(DriveFault) -> Bool {
+    func write(deadline: Instant) async throws(DriveError) -> Bool {
         let (job, isKept) = self.state.withLock { ($0.job, $0.isKept) }
         guard isKept else { return true }
         let record = RecordJob(job, known: job.updated)
@@ -65,7 +65,7 @@ final class JobRecord: Sendable {
     }
 
     /// Writes how far the job has come, if that was last written a while ago.
-    func write(_ progress: DriveJob, after period: Duration) async throws(DriveFault) -> Bool {
+    func write(_ progress: DriveJob, after period: Duration) async throws(DriveError) -> Bool {
         let now = self.drives.environment.now
         guard now - self.state.withLock({ $0.written }) >= period else { return true }
         self.take(progress)
@@ -81,8 +81,8 @@ final class JobRecord: Sendable {
 
     func end(_ progress: DriveJob, on loop: any EventLoop) async {
         self.take(progress)
-        for _ in 0..<Self.mostTries {
-            do throws(DriveFault) {
+        for _ in 0..<Self.maxTries {
+            do throws(DriveError) {
                 _ = try await self.write(deadline: loop.now + Self.timeout)
                 return
             } catch {

@@ -78,7 +78,7 @@ package final class LinkPasswords: Sendable {
     /// Counts a guess at another edge.
     package func receive(_ message: [UInt8]) {
         let guess: Guess
-        do throws(FormatFault) { guess = try Guess(decoding: message) } catch { return }
+        do throws(FormatError) { guess = try Guess(decoding: message) } catch { return }
         let now = self.environment.now
         self.delays.withLock {
             if guess.isRight {
@@ -98,7 +98,7 @@ extension LinkPasswords.Guess {
         writer.write(self.isRight)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         let link = try SessionToken(from: &reader)

@@ -8,19 +8,19 @@ package struct MassDeletion: Equatable, Sendable {
     package var since: Timestamp
     package var until: Timestamp
     package var items: UInt64
-    package var people: [PersonName]
+    package var users: [UserName]
 
     /// An entry of the trash.
     package struct Entry: Equatable, Sendable {
         package let time: Timestamp
         /// The item itself and everything below it.
         package let items: UInt64
-        package let person: PersonName
+        package let user: UserName
 
-        package init(at time: Timestamp, items: UInt64, by person: PersonName) {
+        package init(at time: Timestamp, items: UInt64, by user: UserName) {
             self.time = time
             self.items = items
-            self.person = person
+            self.user = user
         }
     }
 
@@ -28,7 +28,7 @@ package struct MassDeletion: Equatable, Sendable {
     package static let period: Duration = .seconds(60)
     private static let manyItems: UInt64 = 1_000
     /// A part of a smaller drive is nothing to speak of.
-    private static let leastItems: UInt64 = 50
+    private static let minItems: UInt64 = 50
 
     /// The mass deletions among entries of the trash: more than 1,000 items within a minute, or more than half of the
     /// drive.
@@ -48,18 +48,18 @@ package struct MassDeletion: Equatable, Sendable {
             let together = rest[..<end]
             rest = rest[end...]
             let items = together.reduce(0) { $0 + $1.items }
-            let most = self.mostInPeriod(together)
-            let isHalf = present + items >= Self.leastItems && most > (present + items) / 2
+            let most = self.maxInPeriod(together)
+            let isHalf = present + items >= Self.minItems && most > (present + items) / 2
             guard let first = together.last, most > Self.manyItems || isHalf else { continue }
             found.append(
                 MassDeletion(
                     since: first.time, until: last.time, items: items,
-                    people: Set(together.map(\.person)).sorted { $0.text < $1.text }))
+                    users: Set(together.map(\.user)).sorted { $0.text < $1.text }))
         }
         return found
     }
 
-    private static func mostInPeriod(_ entries: ArraySlice<Entry>) -> UInt64 {
+    private static func maxInPeriod(_ entries: ArraySlice<Entry>) -> UInt64 {
         var (most, sum) = (UInt64(0), UInt64(0))
         var start = entries.startIndex
         for entry in entries {
@@ -77,19 +77,19 @@ package struct MassDeletion: Equatable, Sendable {
 extension DriveAccess {
     /// How far back mass deletions are looked for.
     private static let lookBack: Duration = .seconds(-7 * 86_400)
-    private static let mostEntries = 10_000
+    private static let maxEntries = 10_000
 
     /// What somebody may have deleted from a drive by mistake. Only the trash knows, so deleting costs nothing more.
     package func massDeletions(
         in drive: BucketName, for subject: some SubjectConvertible, deadline: Instant
-    ) async throws(DriveFault) -> [MassDeletion] {
+    ) async throws(DriveError) -> [MassDeletion] {
         let use = try await self.ask(DriveQuery(drive, for: subject), deadline: deadline)
         let trash = try await self.trash(
             of: drive, for: subject, since: self.environment.wallClock + Self.lookBack,
             deadline: deadline)
         let entries = trash.compactMap { place -> MassDeletion.Entry? in
-            guard case .deleted(let time, let person) = place.item.state else { return nil }
-            return MassDeletion.Entry(at: time, items: place.item.count, by: person)
+            guard case .deleted(let time, let user) = place.item.state else { return nil }
+            return MassDeletion.Entry(at: time, items: place.item.count, by: user)
         }
         // The drive's own folder is none of its items.
         return MassDeletion.find(in: entries, present: use.root.count - 1)
@@ -99,9 +99,9 @@ extension DriveAccess {
     private func trash(
         of drive: BucketName, for subject: some SubjectConvertible, since: Timestamp,
         deadline: Instant
-    ) async throws(DriveFault) -> [LocatedItem] {
+    ) async throws(DriveError) -> [LocatedItem] {
         var (found, after) = ([LocatedItem](), TrashPlace?.none)
-        while found.count < Self.mostEntries {
+        while found.count < Self.maxEntries {
             let page = try await self.ask(
                 TrashQuery(of: drive, for: subject, after: after), deadline: deadline)
             found += page.items.prefix { $0.item.wasDeleted(since: since) }
@@ -118,7 +118,7 @@ extension DriveAccess {
     package func restoreAll(
         in drive: BucketName, since: Timestamp, until: Timestamp, by subject: Subject,
         stepTimeout: Duration
-    ) async throws(DriveFault) -> (restored: Int, failed: Int) {
+    ) async throws(DriveError) -> (restored: Int, failed: Int) {
         let deleted = try await self.trash(
             of: drive, for: subject, since: since, deadline: self.environment.now + stepTimeout
         ).filter { !$0.item.wasDeleted(since: until + .milliseconds(1)) }

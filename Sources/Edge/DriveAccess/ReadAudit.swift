@@ -6,12 +6,12 @@ import Synchronization
 
 /// Who has read which file, for the audit logs of drives.
 ///
-/// An edge collects reads and writes them down once a minute: one entry for each person, file and hour. If the edge dies, its
+/// An edge collects reads and writes them down once a minute: one entry for each user, file and hour. If the edge dies, its
 /// last minute is missing.
 package final class ReadAudit: Sendable {
     private struct Key: Hashable, Sendable {
         let drive: BucketName
-        let person: PersonName
+        let user: UserName
         let item: ItemNumber
         let address: String
         let label: String
@@ -43,7 +43,7 @@ package final class ReadAudit: Sendable {
     ) {
         guard let origin = subject.origin else { return }
         let key = Key(
-            drive: drive, person: subject.person, item: item.number, address: origin.address,
+            drive: drive, user: subject.user, item: item.number, address: origin.address,
             label: origin.label)
         let now = self.objects.environment.wallClock
         let mustBegin = self.state.withLock { state in
@@ -63,7 +63,7 @@ package final class ReadAudit: Sendable {
         guard let origin = subject.origin else { return }
         let name = item.number == .root ? drive.text : item.name.description
         let entry = AuditEntry(
-            .read, by: subject.person, from: origin, at: self.objects.environment.wallClock,
+            .read, by: subject.user, from: origin, at: self.objects.environment.wallClock,
             item: item.number, name: name)
         self.note(entry, in: drive, on: loop)
     }
@@ -91,7 +91,7 @@ package final class ReadAudit: Sendable {
 
     private func entry(_ key: Key, _ reads: Reads) -> AuditEntry {
         AuditEntry(
-            .read, by: key.person, from: RequestOrigin(address: key.address, label: key.label),
+            .read, by: key.user, from: RequestOrigin(address: key.address, label: key.label),
             at: reads.first, item: key.item, name: reads.name, count: reads.count)
     }
 
@@ -100,7 +100,7 @@ package final class ReadAudit: Sendable {
     ) async {
         for start in stride(from: 0, to: entries.count, by: CatalogLimits.auditEntriesPerCommand) {
             let part = Array(entries[start...].prefix(CatalogLimits.auditEntriesPerCommand))
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 _ = try await self.objects.metadata.submit(
                     RecordAudit(part, in: drive), deadline: loop.now + Self.timeout)
             } catch {

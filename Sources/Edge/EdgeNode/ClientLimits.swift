@@ -14,8 +14,8 @@ final class ClientLimits: Sendable {
     static let messageKind: UInt16 = 0x0301
 
     private struct State: Sendable {
-        var requests: SharedLevels?
-        var bytes: SharedLevels?
+        var requests: RateLimiter?
+        var bytes: RateLimiter?
         var isTelling = false
     }
 
@@ -33,20 +33,20 @@ final class ClientLimits: Sendable {
         self.cluster = cluster
         self.state = Mutex(
             State(
-                requests: requests > 0 ? SharedLevels(perSecond: Double(requests)) : nil,
-                bytes: bytes > 0 ? SharedLevels(perSecond: Double(bytes)) : nil))
+                requests: requests > 0 ? RateLimiter(perSecond: Double(requests)) : nil,
+                bytes: bytes > 0 ? RateLimiter(perSecond: Double(bytes)) : nil))
     }
 
     /// The client's address, unless it is this machine, and the session that it uses.
-    private func clients(of visit: DoorExchange) -> [UInt64] {
+    private func clients(of visit: APIExchange) -> [UInt64] {
         let address = visit.request.remoteAddress
-        let session = PersonAuthenticator.token(of: visit)
+        let session = UserAuthenticator.token(of: visit)
         return (address.isLoopback ? [] : [StableHash.of(ClientNetwork(address.host).text.utf8)])
             + (session.map { [StableHash.of($0.utf8)] } ?? [])
     }
 
     /// Counts a request. Returns how long its client must wait before the next one; nil: the request may be served.
-    func admit(_ visit: DoorExchange) -> Duration? {
+    func admit(_ visit: APIExchange) -> Duration? {
         guard self.state.withLock({ $0.requests != nil || $0.bytes != nil }) else { return nil }
         let clients = self.clients(of: visit)
         guard !clients.isEmpty else { return nil }
@@ -80,7 +80,7 @@ final class ClientLimits: Sendable {
     /// Tells the other edges what clients use, until nobody uses much.
     private func tell() async {
         while true {
-            do { try await self.cluster.loop.sleep(for: SharedLevels.newsPeriod) } catch { return }
+            do { try await self.cluster.loop.sleep(for: RateLimiter.newsPeriod) } catch { return }
             let news = self.state.withLock { state in
                 let news = UseNews(
                     requests: state.requests?.takeNews() ?? [],
@@ -95,7 +95,7 @@ final class ClientLimits: Sendable {
 
     func receive(_ message: [UInt8]) {
         let news: UseNews
-        do throws(FormatFault) { news = try UseNews(decoding: message) } catch { return }
+        do throws(FormatError) { news = try UseNews(decoding: message) } catch { return }
         let now = self.environment.now
         self.state.withLock { state in
             for entry in news.requests { state.requests?.heard(entry, at: now) }

@@ -1,8 +1,8 @@
-import DAVDoor
-import FilesDoor
+import WebDAV
+import FilesAPI
 import HTTPSyntax
-import LinkDoor
-import PageDoor
+import SignedURLs
+import WebUI
 
 /// The door that a request is for. The path decides first: bucket names have three characters or
 /// more, so shorter first segments are free for other doors.
@@ -20,25 +20,25 @@ package enum EdgeDoor: Equatable, Sendable {
     case reserved
 
     private static let reservedPrefix = Array("/u/".utf8)
-    private static let pagePrefixes = [PageDoor.pagePrefix, PageDoor.linkPrefix]
+    private static let pagePrefixes = [WebUI.pagePrefix, WebUI.linkPrefix]
 
     /// - Parameter namesBucket: whether the host names the bucket, so that the whole path is a key.
     package init(_ head: RequestHead, namesBucket: Bool) {
         let path = head.path
-        if !namesBucket, path.starts(with: LinkDoor.pathPrefix) {
+        if !namesBucket, path.starts(with: SignedURLAPI.pathPrefix) {
             self = .links
-        } else if !namesBucket, FilesDoor.answers(head) {
+        } else if !namesBucket, FilesAPI.answers(head) {
             self = .files
-        } else if !namesBucket, DAVDoor.answers(head) {
+        } else if !namesBucket, WebDAVAPI.answers(head) {
             self = .dav
         } else if !namesBucket,
             Self.pagePrefixes.contains(where: { path.starts(with: $0) })
-                || path.elementsEqual("/ui".utf8) || PageDoor.isVisit(head)
+                || path.elementsEqual("/ui".utf8) || WebUI.isVisit(head)
         {
             self = .page
         } else if !namesBucket, path.starts(with: Self.reservedPrefix) {
             self = .reserved
-        } else if LinkDoor.isSignedForCloudFront(head) {
+        } else if SignedURLAPI.isSignedForCloudFront(head) {
             self = .signedForCloudFront
         } else {
             self = .s3
@@ -46,5 +46,5 @@ package enum EdgeDoor: Equatable, Sendable {
     }
 
     /// The bytes before the bucket's name in a path.
-    var prefixBytes: Int { self == .links ? LinkDoor.pathPrefix.count : 1 }
+    var prefixBytes: Int { self == .links ? SignedURLAPI.pathPrefix.count : 1 }
 }

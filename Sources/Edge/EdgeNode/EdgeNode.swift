@@ -1,17 +1,17 @@
 import ClusterClient
 import Cryptography
-import DAVDoor
+import WebDAV
 import DriveAccess
-import FilesDoor
+import FilesAPI
 import Gateway
 import HTTPTransport
 import IORuntime
-import LinkDoor
+import SignedURLs
 import ObjectAccess
-import PageDoor
+import WebUI
 import PeerTransport
 import Primitives
-import S3Door
+import S3API
 import Synchronization
 import Telemetry
 
@@ -24,7 +24,7 @@ package final class EdgeNode: Sendable {
     private let bound = Mutex<Addresses>(Addresses())
     private let logger: Logger
     private let limits: ClientLimits
-    private let dav: DAVDoor
+    private let dav: WebDAVAPI
     private let drives: DriveAccess
     private let cluster: ClusterClient
     private let others: OtherEdges
@@ -56,12 +56,12 @@ package final class EdgeNode: Sendable {
         let drives = DriveAccess(access)
         self.drives = drives
         self.cluster = cluster
-        let people = PersonAuthenticator(
+        let users = UserAuthenticator(
             environment: environment, cluster: cluster, passwords: drives.passwords)
         self.limits = ClientLimits(
             requests: settings.clientRequests, bytes: settings.clientBytes,
             environment: environment, cluster: cluster)
-        self.dav = DAVDoor(drives: drives, people: people, logger: logger) { kind, message in
+        self.dav = WebDAVAPI(drives: drives, users: users, logger: logger) { kind, message in
             cluster.tellOtherEdges(message, kind: kind)
         }
         let others = OtherEdges(cluster)
@@ -69,19 +69,19 @@ package final class EdgeNode: Sendable {
         let router = EdgeRouter(
             environment: environment, cluster: cluster,
             hosts: EdgeHosts(domains: settings.domains, isOwnName: isOwnName),
-            s3: S3Door(
-                access: access, authenticator: authenticator, people: people,
+            s3: S3API(
+                access: access, authenticator: authenticator, users: users,
                 region: settings.region),
-            files: FilesDoor(
+            files: FilesAPI(
                 drives: drives,
                 accounts: Accounts(
                     environment: environment, cluster: cluster, passwords: drives.passwords),
-                people: people
+                users: users
             ) { others.origins.mayUseSession(pageOf: $0, isSecure: $1, host: $2) },
-            links: LinkDoor(
+            links: SignedURLAPI(
                 environment: environment, access: access, cluster: cluster,
                 authenticator: authenticator, registry: registry),
-            page: PageDoor(drives: drives) { others.origins.all(isSecure: $0, asSeenAt: $1) },
+            page: WebUI(drives: drives) { others.origins.all(isSecure: $0, asSeenAt: $1) },
             dav: self.dav,
             crossOrigin: CrossOriginGate(buckets: access.buckets),
             limits: self.limits, metrics: EdgeMetrics(registry), logger: self.logger,
@@ -100,7 +100,7 @@ package final class EdgeNode: Sendable {
     package var addresses: Addresses { self.bound.withLock { $0 } }
 
     /// Listens and serves.
-    package func start() async throws(StreamFault) {
+    package func start() async throws(StreamError) {
         let edge = try await self.plain.start(on: self.settings.edge)
         self.bound.withLock { $0.edge = edge }
         self.logger.info("edge listens", ["address": edge, "security": "none"])

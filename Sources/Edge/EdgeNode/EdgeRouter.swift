@@ -1,14 +1,14 @@
 import ClusterClient
-import DAVDoor
-import FilesDoor
+import WebDAV
+import FilesAPI
 import Gateway
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
-import LinkDoor
-import PageDoor
+import SignedURLs
+import WebUI
 import Primitives
-import S3Door
+import S3API
 import Synchronization
 import Telemetry
 
@@ -17,22 +17,22 @@ final class EdgeRouter: HTTPResponder {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let hosts: EdgeHosts
-    private let s3: S3Door
-    private let files: FilesDoor
-    private let links: LinkDoor
-    private let page: PageDoor
-    private let dav: DAVDoor
+    private let s3: S3API
+    private let files: FilesAPI
+    private let links: SignedURLAPI
+    private let page: WebUI
+    private let dav: WebDAVAPI
     private let crossOrigin: CrossOriginGate
     private let limits: ClientLimits
     private let metrics: EdgeMetrics
     private let logger: Logger
     private let requestTimeout: Duration
-    private let commonFields: FieldBlock
+    private let commonHeaders: HeaderBlock
     private let requestCount = Atomic<UInt64>(0)
 
     init(
-        environment: any Environment, cluster: ClusterClient, hosts: EdgeHosts, s3: S3Door,
-        files: FilesDoor, links: LinkDoor, page: PageDoor, dav: DAVDoor,
+        environment: any Environment, cluster: ClusterClient, hosts: EdgeHosts, s3: S3API,
+        files: FilesAPI, links: SignedURLAPI, page: WebUI, dav: WebDAVAPI,
         crossOrigin: CrossOriginGate,
         limits: ClientLimits, metrics: EdgeMetrics,
         logger: Logger,
@@ -51,7 +51,7 @@ final class EdgeRouter: HTTPResponder {
         self.metrics = metrics
         self.logger = logger
         self.requestTimeout = requestTimeout
-        self.commonFields = DoorExchange.commonFields(of: cluster.node)
+        self.commonHeaders = APIExchange.commonHeaders(of: cluster.node)
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
@@ -63,9 +63,9 @@ final class EdgeRouter: HTTPResponder {
         let host = self.hosts.meaning(of: request.head.host)
         var bucket: String?
         if case .bucket(let name) = host { bucket = name }
-        let visit = DoorExchange(
+        let visit = APIExchange(
             request, exchange, id: id, deadline: began + self.requestTimeout,
-            commonFields: self.commonFields, bucket: bucket)
+            commonHeaders: self.commonHeaders, bucket: bucket)
         if incarnation == nil {
             await self.s3.refuse(Refusal(.unavailable, cause: "not started yet"), visit)
         } else {
@@ -74,7 +74,7 @@ final class EdgeRouter: HTTPResponder {
         if !visit.isHeld { self.note(visit, began) }
     }
 
-    private func route(_ visit: DoorExchange, _ host: EdgeHosts.Meaning) async {
+    private func route(_ visit: APIExchange, _ host: EdgeHosts.Meaning) async {
         let door = EdgeDoor(visit.head, namesBucket: !visit.bucketPrefix.isEmpty)
         if let wait = self.limits.admit(visit) {
             let seconds = UInt64(wait.components.seconds + 1)
@@ -86,7 +86,7 @@ final class EdgeRouter: HTTPResponder {
         }
         // Only buckets store a content coding with the bytes, and nothing decodes one.
         if [.files, .page, .dav].contains(door), visit.head.hasContentEncoding {
-            visit.extendFields { $0.addChecked("Accept-Encoding", "identity") }
+            visit.extendHeaders { $0.addChecked("Accept-Encoding", "identity") }
             return await self.refuse(.encodedContent, visit, door)
         }
         // Only buckets have rules for pages of other origins.
@@ -115,7 +115,7 @@ final class EdgeRouter: HTTPResponder {
 
     /// Answers with a refusal in the protocol of the door. Reserved paths have S3's until their
     /// doors exist.
-    private func refuse(_ refusal: Refusal, _ visit: DoorExchange, _ door: EdgeDoor) async {
+    private func refuse(_ refusal: Refusal, _ visit: APIExchange, _ door: EdgeDoor) async {
         switch door {
         case .files: await self.files.refuse(refusal, visit)
         case .page: await self.page.refuse(refusal, visit)
@@ -132,7 +132,7 @@ final class EdgeRouter: HTTPResponder {
                 + "address, or start the nodes with --domains and the names that clients use")
     }
 
-    private func note(_ visit: DoorExchange, _ began: Instant) {
+    private func note(_ visit: APIExchange, _ began: Instant) {
         let span = self.environment.now - began
         let status = visit.status ?? .internalError
         self.metrics.answered(

@@ -54,7 +54,7 @@ final class OtherEdges: Sendable {
             }
             return
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             let ports = try Ports(decoding: message)
             self.known.withLock { $0[ports.node] = ports }
         } catch { return }
@@ -89,11 +89,11 @@ extension OtherEdges.Ports {
         writer.writeOptional(self.secure) { $0.write($1) }
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         self.init(
             node: NodeID(try reader.read()), plain: try reader.read(),
-            secure: try reader.readOptional { (reader) throws(FormatFault) in try reader.read() })
+            secure: try reader.readOptional { (reader) throws(FormatError) in try reader.read() })
     }
 }

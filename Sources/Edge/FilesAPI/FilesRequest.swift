@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -12,12 +12,12 @@ typealias Member = JSONValue.Member
 
 /// A request to the files API, with what an operation needs to answer it.
 struct FilesRequest {
-    let exchange: DoorExchange
+    let exchange: APIExchange
     let drives: DriveAccess
     let accounts: Accounts
-    let people: PersonAuthenticator
+    let users: UserAuthenticator
     /// Nil before signing in, and for signed URLs.
-    private(set) var signedIn: SignedInPerson?
+    private(set) var signedIn: SignedInUser?
     /// Who asked for the URL of the request, if it is signed.
     let signer: Subject?
     /// What stood in the path for each `{}` of the route, decoded.
@@ -27,29 +27,29 @@ struct FilesRequest {
     private let query: [(name: String, value: String)]
 
     init(
-        _ exchange: DoorExchange, _ drives: DriveAccess, _ accounts: Accounts,
-        _ people: PersonAuthenticator, _ signedIn: SignedInPerson?, _ signer: Subject?,
+        _ exchange: APIExchange, _ drives: DriveAccess, _ accounts: Accounts,
+        _ users: UserAuthenticator, _ signedIn: SignedInUser?, _ signer: Subject?,
         _ captures: [String]
     ) throws(Problem) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
         var accounts = accounts
-        accounts.user = signedIn?.person.name
+        accounts.user = signedIn?.user.name
         accounts.origin = RequestOrigin(
             address: exchange.request.remoteAddress.host, label: signedIn?.session.label ?? "")
         self.accounts = accounts
-        self.people = people
+        self.users = users
         self.signedIn = signedIn
         self.signer = signer
         self.captures = captures
         self.query = try Self.parameters(exchange.head.query)
     }
 
-    /// The request with what its person may do now. For requests that last: a session may end meanwhile, and teams change.
+    /// The request with what its user may do now. For requests that last: a session may end meanwhile, and teams change.
     func renewed() async throws(Problem) -> FilesRequest {
         var request = self
-        request.signedIn = try await solving { () throws(Refusal) in
-            try await self.people.person(
+        request.signedIn = try await mappingErrors { () throws(Refusal) in
+            try await self.users.user(
                 asking: self.exchange, deadline: self.exchange.loop.now + .seconds(10))
         }
         guard request.signedIn != nil else { throw .notSignedIn }
@@ -57,7 +57,7 @@ struct FilesRequest {
     }
 
     /// Lets the request wait until a watched drive changes, or the time is over. Then it is answered from the beginning, with
-    /// what its person may do by then. False if it must be answered now.
+    /// what its user may do by then. False if it must be answered now.
     func hold(_ watch: DriveWatch, seconds: Int) -> Bool {
         let loop = self.exchange.loop
         let limit = self.exchange.request.heldUntil ?? loop.now + .seconds(Int64(seconds))
@@ -90,10 +90,10 @@ struct FilesRequest {
 
     // MARK: What it says
 
-    var person: PersonName {
+    var user: UserName {
         get throws(Problem) {
             guard let signedIn else { throw .notSignedIn }
-            return signedIn.person.name
+            return signedIn.user.name
         }
     }
 
@@ -111,7 +111,7 @@ struct FilesRequest {
 
     /// The right by which the request changes accounts.
     var right: Accounts.Right {
-        .ofPerson(secret: PersonAuthenticator.token(of: self.exchange) ?? "")
+        .ofUser(secret: UserAuthenticator.token(of: self.exchange) ?? "")
     }
 
     func parameter(_ name: String) -> String? { self.query.first { $0.name == name }?.value }
@@ -136,7 +136,7 @@ struct FilesRequest {
 
     /// What must hold of the item that the request changes.
     func precondition() throws(Problem) -> ItemPrecondition {
-        guard let conditions = Conditions(self.exchange.head.fields) else {
+        guard let conditions = Conditions(self.exchange.head.headers) else {
             throw .invalid("If-Match", "The condition is malformed")
         }
         guard conditions.unmodifiedSince == nil || conditions.match != nil else {
@@ -164,7 +164,7 @@ struct FilesRequest {
     ///
     /// - Parameter drive: whose log has the line; nil: that of the account.
     func audit(
-        _ action: AuditAction, _ account: PersonName, _ changes: [AccountChange] = [],
+        _ action: AuditAction, _ account: UserName, _ changes: [AccountChange] = [],
         in drive: BucketName? = nil
     ) {
         self.audit(
@@ -193,10 +193,10 @@ struct FilesRequest {
     }
 
     static func readDocument(
-        of exchange: DoorExchange, limitBytes: Int
+        of exchange: APIExchange, limitBytes: Int
     ) async throws(Problem) -> FilesDocument {
         // Pages of other sites can send other types without asking first.
-        let type = exchange.head.fields.text("content-type")?.lowercased() ?? ""
+        let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
         guard type.isEmpty || type.hasPrefix("application/json") else {
             throw Problem(
                 .unsupportedMediaType, "wrong-type", "The body must be application/json",
@@ -206,7 +206,7 @@ struct FilesRequest {
         var bytes: [UInt8] = []
         while true {
             let next: [UInt8]
-            do throws(BodyFault) { next = try await body.next(upTo: 64 << 10) } catch {
+            do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
                 throw Problem(body.refusal ?? Refusal(of: error))
             }
             if next.isEmpty { break }
@@ -223,13 +223,13 @@ struct FilesRequest {
 
     func respond(
         _ status: Status = .ok, _ document: JSONValue? = nil,
-        fields add: (inout FieldBlock) -> Void = { _ in }
+        headers add: (inout HeaderBlock) -> Void = { _ in }
     ) async {
-        var fields = self.exchange.makeFields()
-        fields.addChecked("Cache-Control", "no-store")
-        add(&fields)
-        guard let document else { return await self.exchange.respond(status, fields) }
-        fields.addChecked("Content-Type", "application/json")
+        var headers = self.exchange.makeHeaders()
+        headers.addChecked("Cache-Control", "no-store")
+        add(&headers)
+        guard let document else { return await self.exchange.respond(status, headers) }
+        headers.addChecked("Content-Type", "application/json")
         var body = document.line
         if body.count >= Self.compressedBytes, Gzip.isTaken(by: self.exchange.head) {
             let plain = body
@@ -237,11 +237,11 @@ struct FilesRequest {
                 Gzip.compress(plain, with: .little)
             }
             if let compressed {
-                fields.addChecked("Content-Encoding", "gzip")
+                headers.addChecked("Content-Encoding", "gzip")
                 body = compressed
             }
         }
-        await self.exchange.respond(status, fields, body: body)
+        await self.exchange.respond(status, headers, body: body)
     }
 
     /// Shorter answers fit into a few packets.
@@ -272,7 +272,7 @@ struct FilesDocument {
 
     /// Nil where there is no such member, or it is null or empty.
     func mediaType(_ name: String) throws(Problem) -> String? {
-        guard let text = try self.text(name, limitBytes: CatalogLimits.personLabelBytes),
+        guard let text = try self.text(name, limitBytes: CatalogLimits.userLabelBytes),
             !text.isEmpty
         else { return nil }
         // It becomes a field of each answer with the file.
@@ -360,12 +360,12 @@ struct FilesDocument {
         return time
     }
 
-    func person(_ name: String) throws(Problem) -> PersonName {
-        guard let person = PersonName(try self.requiredText(name)) else {
+    func user(_ name: String) throws(Problem) -> UserName {
+        guard let user = UserName(try self.requiredText(name)) else {
             throw .invalid(
                 name,
                 "Enter a \(name) such as ada: 3 to 40 letters a-z, digits and hyphens")
         }
-        return person
+        return user
     }
 }

@@ -21,7 +21,7 @@ package struct FilesRoute: Sendable {
         case ownDrive
     }
 
-    /// Who may call a route. `FilesDoor` checks it before the operation runs.
+    /// Who may call a route. `FilesAPI` checks it before the operation runs.
     enum Audience {
         case everybody
         /// Any session, and signed URLs. Drives enforce the scope.
@@ -29,8 +29,8 @@ package struct FilesRoute: Sendable {
         /// Sessions that may use all of their user's files, as those of sync clients may.
         case allFiles
         /// Sessions that may manage the account: not those of sync clients, nor app passwords.
-        case people
-        /// Like `people`, if the user gave the password in the last ten minutes. For sensitive actions.
+        case users
+        /// Like `users`, if the user gave the password in the last ten minutes. For sensitive actions.
         case recentSignIn
     }
 
@@ -47,7 +47,7 @@ package struct FilesRoute: Sendable {
     }
 
     /// The only drive whose key may sign a URL with these captures for a user; `nil` if none may.
-    func signingDrive(for captures: [String], user: PersonName) -> BucketName? {
+    func signingDrive(for captures: [String], user: UserName) -> BucketName? {
         switch self.signingDrive {
         case .driveInPath:
             captures.first.flatMap { BucketName(String($0.prefix { $0 != ":" })) }

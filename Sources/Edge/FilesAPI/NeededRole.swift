@@ -4,23 +4,23 @@ import Gateway
 import HTTPSyntax
 import Primitives
 
-/// Tells people which role they lack.
+/// Tells users which role they lack.
 extension FilesRequest {
-    /// Runs a call on a drive that needs a role. If the person has a lower one, the problem says which.
+    /// Runs a call on a drive that needs a role. If the user has a lower one, the problem says which.
     ///
     /// - Parameter files: what the call is about. They need not exist.
     func carryOut<Value>(
-        as role: DriveRole, on files: FileReference..., call: () async throws(DriveFault) -> Value
+        as role: DriveRole, on files: FileReference..., call: () async throws(DriveError) -> Value
     ) async throws(Problem) -> Value {
-        do throws(DriveFault) { return try await call() } catch {
+        do throws(DriveError) { return try await call() } catch {
             throw await self.problem(error, as: role, on: files)
         }
     }
 
     func problem(
-        _ fault: DriveFault, as role: DriveRole, on files: [FileReference]
+        _ error: DriveError, as role: DriveRole, on files: [FileReference]
     ) async -> Problem {
-        guard fault == .refused(.forbidden) else { return Problem(fault) }
+        guard error == .refused(.forbidden) else { return Problem(error) }
         var lower: DriveRole?
         for file in files where lower == nil {
             lower = await self.role(on: file).flatMap { $0 < role ? $0 : nil }
@@ -28,11 +28,11 @@ extension FilesRequest {
         return .needs(role, has: lower)
     }
 
-    /// The person's role on a file, or on the nearest folder above it that is there. Nil if nobody can say.
+    /// The user's role on a file, or on the nearest folder above it that is there. Nil if nobody can say.
     private func role(on file: FileReference) async -> DriveRole? {
         var path = file.path
         while true {
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 return try await self.drives.find(
                     path, in: file.drive, for: try self.driveSubject,
                     deadline: self.exchange.deadline
@@ -45,7 +45,7 @@ extension FilesRequest {
     }
 
     private var driveSubject: Subject {
-        get throws(DriveFault) {
+        get throws(DriveError) {
             do throws(Problem) { return try self.subject } catch { throw .refused(.forbidden) }
         }
     }

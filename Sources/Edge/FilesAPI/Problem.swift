@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -32,36 +32,36 @@ struct Problem: Error, Equatable {
         self.refusal = refusal
     }
 
-    init(_ fault: DriveFault) {
-        switch fault {
+    init(_ error: DriveError) {
+        switch error {
         case .refused(let refusal): self.init(refusal)
-        case .access(let fault): self.init(Refusal(of: fault))
+        case .access(let error): self.init(Refusal(of: error))
         }
     }
 
-    init(_ fault: AccountFault) {
-        switch fault {
-        case .forbidden: self.init(.forbidden, "forbidden", fault.description)
-        case .noSuchPerson: self.init(.notFound, "no-such-person", fault.description)
-        case .noSuchKey: self.init(.notFound, "no-such-key", fault.description)
+    init(_ error: AccountError) {
+        switch error {
+        case .forbidden: self.init(.forbidden, "forbidden", error.description)
+        case .noSuchUser: self.init(.notFound, "no-such-user", error.description)
+        case .noSuchKey: self.init(.notFound, "no-such-key", error.description)
         case .nameTaken, .nameReserved:
-            self.init(.conflict, "name-taken", fault.description, field: "username")
+            self.init(.conflict, "name-taken", error.description, field: "username")
         case .lastAdministrator:
-            self.init(.conflict, "last-administrator", fault.description)
-        case .noSuchTeam: self.init(.notFound, "no-such-team", fault.description)
-        case .noSuchDrive: self.init(.notFound, "no-such-drive", fault.description)
+            self.init(.conflict, "last-administrator", error.description)
+        case .noSuchTeam: self.init(.notFound, "no-such-team", error.description)
+        case .noSuchDrive: self.init(.notFound, "no-such-drive", error.description)
         case .driveNameTaken:
-            self.init(.conflict, "name-taken", fault.description, field: "name")
-        case .tooManyMembers: self.init(.conflict, "too-many", fault.description)
-        case .wrongCode: self.init(.badRequest, "wrong-code", fault.description, field: "code")
-        case .heirIsSame: self.init(.badRequest, "invalid", fault.description, field: "heir")
+            self.init(.conflict, "name-taken", error.description, field: "name")
+        case .tooManyMembers: self.init(.conflict, "too-many", error.description)
+        case .wrongCode: self.init(.badRequest, "wrong-code", error.description, field: "code")
+        case .heirIsSame: self.init(.badRequest, "invalid", error.description, field: "heir")
         case .badPassword:
-            self.init(.badRequest, "invalid", fault.description, field: "password")
-        case .invitationEnded: self.init(.gone, "invitation-ended", fault.description)
-        case .tooManyKeys: self.init(.conflict, "too-many", fault.description)
+            self.init(.badRequest, "invalid", error.description, field: "password")
+        case .invitationEnded: self.init(.gone, "invitation-ended", error.description)
+        case .tooManyKeys: self.init(.conflict, "too-many", error.description)
         case .masterKeyChanges:
-            self.init(Refusal(.unavailable, fault.description))
-        case .cluster(let fault): self.init(Refusal(of: fault))
+            self.init(Refusal(.unavailable, error.description))
+        case .cluster(let error): self.init(Refusal(of: error))
         }
     }
 
@@ -112,9 +112,9 @@ struct Problem: Error, Equatable {
         case .forbidden:
             self.init(
                 .forbidden, "forbidden",
-                "Your role doesn't allow this. Ask the person who shared it with you")
+                "Your role doesn't allow this. Ask the user who shared it with you")
         case .isOwner:
-            self.init(.conflict, "is-owner", "The drive belongs to this person already")
+            self.init(.conflict, "is-owner", "The drive belongs to this user already")
         case .trashFull:
             self.init(
                 .insufficientStorage, "trash-full",
@@ -123,7 +123,7 @@ struct Problem: Error, Equatable {
         case .limitReached:
             self.init(
                 .conflict, "too-many",
-                "This is shared with too many people, or by too many links. End some of them first")
+                "This is shared with too many users, or by too many links. End some of them first")
         }
     }
 
@@ -174,30 +174,30 @@ extension Problem {
 }
 
 /// Runs a call on drives, with its faults as problems.
-func solving<Value>(
-    _ call: () async throws(DriveFault) -> Value
+func mappingErrors<Value>(
+    _ call: () async throws(DriveError) -> Value
 ) async throws(Problem) -> Value {
-    do throws(DriveFault) { return try await call() } catch { throw Problem(error) }
+    do throws(DriveError) { return try await call() } catch { throw Problem(error) }
 }
 
 /// Runs a call on buckets, with its faults as problems.
-func solving<Value>(
-    _ call: () async throws(AccessFault) -> Value
+func mappingErrors<Value>(
+    _ call: () async throws(AccessError) -> Value
 ) async throws(Problem) -> Value {
-    do throws(AccessFault) { return try await call() } catch {
-        throw Problem(DriveFault.access(error))
+    do throws(AccessError) { return try await call() } catch {
+        throw Problem(DriveError.access(error))
     }
 }
 
 /// Runs a call on accounts, with its faults as problems.
-func solving<Value>(
-    _ call: () async throws(AccountFault) -> Value
+func mappingErrors<Value>(
+    _ call: () async throws(AccountError) -> Value
 ) async throws(Problem) -> Value {
-    do throws(AccountFault) { return try await call() } catch { throw Problem(error) }
+    do throws(AccountError) { return try await call() } catch { throw Problem(error) }
 }
 
 /// Runs a call of the gateway, with its refusals as problems.
-func solving<Value>(
+func mappingErrors<Value>(
     _ call: () async throws(Refusal) -> Value
 ) async throws(Problem) -> Value {
     do throws(Refusal) { return try await call() } catch { throw Problem(error) }

@@ -27,17 +27,17 @@ package struct Authority: Sendable {
     ///
     /// - Parameter action: Amazon's name for an operation of S3 (`GetObject`), or the door's own.
     package func authorise(
-        _ principal: Principal, to action: String, _ resource: Resource, for exchange: DoorExchange
+        _ principal: Principal, to action: String, _ resource: Resource, for exchange: APIExchange
     ) async throws(Refusal) {
         let name = resource.bucket
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let bucket = try await self.access.buckets.knownBucket(
                 name, deadline: exchange.deadline)
             if Self.allows(principal, to: action, resource, ownedBy: bucket.owner) { return }
             guard bucket.isDrive, let role = Self.roleInDrives(for: action),
                 let subject = principal.subject(at: ""),
                 try await self.has(subject, role, in: name, deadline: exchange.deadline)
-            else { throw AccessFault.forbidden }
+            else { throw AccessError.forbidden }
             let live = LiveSubject(subject, self.access)
             exchange.lease.require(role == .viewer ? .readPermission : .writePermission) {
                 deadline in
@@ -53,14 +53,14 @@ package struct Authority: Sendable {
         of name: BucketName, by principal: Principal, deadline: Instant
     ) async throws(Refusal) {
         guard principal.accessKey?.id.isFromOperator != true,
-            let user = PersonName(principal.owner.text)
+            let user = UserName(principal.owner.text)
         else { return }
         let isAllowed: Bool
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let metadata = self.access.metadata
             // Only an operator can create a key for an owner without an account.
             guard
-                let account = try await metadata.query(PersonQuery(user), deadline: deadline).found,
+                let account = try await metadata.query(UserQuery(user), deadline: deadline).found,
                 !account.mayCreateBuckets, !account.isAdministrator
             else { return }
             isAllowed = try await metadata.query(BucketQuery(name), deadline: deadline).found != nil
@@ -94,7 +94,7 @@ package struct Authority: Sendable {
     /// Whether the subject has at least this role on the drive's root, and so on everything in it.
     private func has(
         _ subject: Subject, _ role: DriveRole, in drive: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> Bool {
+    ) async throws(AccessError) -> Bool {
         let query = DriveQuery(drive, for: subject)
         let actual = try await self.access.metadata.query(query, deadline: deadline).found?.role
         return actual.map { $0 >= role } ?? false

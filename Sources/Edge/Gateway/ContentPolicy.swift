@@ -41,7 +41,7 @@ package enum ContentPolicy: Sendable {
     package func contentType(for wanted: String, request: RequestHead) -> String {
         guard self != .unrestricted, !Self.isHarmless(wanted),
             wanted.lowercased().utf8.firstRange(of: "multipart/".utf8) != nil,
-            request.fields.text("authorization")?.hasBytePrefix("AWS") != true
+            request.headers.text("authorization")?.hasBytePrefix("AWS") != true
         else { return wanted }
         return "application/octet-stream"
     }

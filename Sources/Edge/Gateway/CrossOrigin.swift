@@ -10,26 +10,26 @@ package struct CrossOriginRequest: Equatable, Sendable {
     package let method: String
     /// Fields that the page's scripts want to send, in lower case. Only the browser's question has
     /// them.
-    package let fields: [String]
+    package let headers: [String]
 
-    package init(origin: String, method: String, fields: [String] = []) {
+    package init(origin: String, method: String, headers: [String] = []) {
         self.origin = origin
         self.method = method
-        self.fields = fields
+        self.headers = headers
     }
 
     /// Nil if the request does not come from such a page, or names no method to ask for.
     package init?(_ head: RequestHead) {
-        guard let origin = head.fields.text("origin") else { return nil }
+        guard let origin = head.headers.text("origin") else { return nil }
         guard head.method == .options else {
             self.init(origin: origin, method: head.method.description)
             return
         }
-        guard let method = head.fields.text("access-control-request-method") else { return nil }
-        let names = head.fields.joined("access-control-request-headers") ?? []
+        guard let method = head.headers.text("access-control-request-method") else { return nil }
+        let names = head.headers.joined("access-control-request-headers") ?? []
         self.init(
             origin: origin, method: method,
-            fields: names.split(separator: UInt8(ascii: ",")).map { name in
+            headers: names.split(separator: UInt8(ascii: ",")).map { name in
                 String(decoding: name.filter { $0 != UInt8(ascii: " ") }, as: UTF8.self)
                     .lowercased()
             })
@@ -40,8 +40,8 @@ extension CrossOriginRule {
     package func allows(_ request: CrossOriginRequest) -> Bool {
         self.origins.contains { Self.matches(request.origin, $0) }
             && self.methods.contains(request.method)
-            && request.fields.allSatisfy { field in
-                self.requestFields.contains { Self.matches(field, $0.lowercased()) }
+            && request.headers.allSatisfy { field in
+                self.requestHeaders.contains { Self.matches(field, $0.lowercased()) }
             }
     }
 
@@ -57,17 +57,17 @@ extension CrossOriginRule {
     }
 
     /// Adds the fields by which a browser lets the page read the response.
-    package func addGrant(for request: CrossOriginRequest, to fields: inout FieldBlock) {
+    package func addGrant(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
         if self.origins.contains("*") {
-            fields.addChecked("Access-Control-Allow-Origin", "*")
+            headers.addChecked("Access-Control-Allow-Origin", "*")
         } else {
-            fields.addChecked("Access-Control-Allow-Origin", request.origin)
-            fields.addChecked("Access-Control-Allow-Credentials", "true")
+            headers.addChecked("Access-Control-Allow-Origin", request.origin)
+            headers.addChecked("Access-Control-Allow-Credentials", "true")
         }
-        fields.addChecked("Access-Control-Allow-Methods", self.methods.joined(separator: ", "))
-        if !self.exposedFields.isEmpty {
-            fields.addChecked(
-                "Access-Control-Expose-Headers", self.exposedFields.joined(separator: ", "))
+        headers.addChecked("Access-Control-Allow-Methods", self.methods.joined(separator: ", "))
+        if !self.exposedHeaders.isEmpty {
+            headers.addChecked(
+                "Access-Control-Expose-Headers", self.exposedHeaders.joined(separator: ", "))
         }
     }
 
@@ -76,29 +76,29 @@ extension CrossOriginRule {
     ///
     /// - Returns: whether the request was answered.
     package func apply(
-        to exchange: DoorExchange, for request: CrossOriginRequest
+        to exchange: APIExchange, for request: CrossOriginRequest
     ) async -> Bool {
         guard exchange.head.method == .options else {
-            exchange.extendFields { self.addGrant(for: request, to: &$0) }
+            exchange.extendHeaders { self.addGrant(for: request, to: &$0) }
             return false
         }
-        var fields = exchange.makeFields()
-        self.addPermit(for: request, to: &fields)
-        await exchange.respond(.ok, fields)
+        var headers = exchange.makeHeaders()
+        self.addPermit(for: request, to: &headers)
+        await exchange.respond(.ok, headers)
         return true
     }
 
     /// Adds the fields by which a browser lets the page send its request.
-    private func addPermit(for request: CrossOriginRequest, to fields: inout FieldBlock) {
-        self.addGrant(for: request, to: &fields)
-        if !request.fields.isEmpty {
-            fields.addChecked(
-                "Access-Control-Allow-Headers", request.fields.joined(separator: ", "))
+    private func addPermit(for request: CrossOriginRequest, to headers: inout HeaderBlock) {
+        self.addGrant(for: request, to: &headers)
+        if !request.headers.isEmpty {
+            headers.addChecked(
+                "Access-Control-Allow-Headers", request.headers.joined(separator: ", "))
         }
         if let seconds = self.maxAgeSeconds {
-            fields.add("Access-Control-Max-Age", number: seconds)
+            headers.add("Access-Control-Max-Age", number: seconds)
         }
-        fields.addChecked("Vary", "Access-Control-Request-Headers, Access-Control-Request-Method")
+        headers.addChecked("Vary", "Access-Control-Request-Headers, Access-Control-Request-Method")
     }
 }
 
@@ -115,10 +115,10 @@ package struct CrossOriginGate: Sendable {
     /// - Parameter path: the bucket's name, and what follows it.
     /// - Returns: whether the request was answered.
     package func answerQuestion(
-        _ exchange: DoorExchange, about path: ArraySlice<UInt8>
+        _ exchange: APIExchange, about path: ArraySlice<UInt8>
     ) async throws(Refusal) -> Bool {
         let isQuestion = exchange.head.method == .options
-        guard isQuestion || exchange.head.fields.contains("origin"),
+        guard isQuestion || exchange.head.headers.contains("origin"),
             let name = PercentCoding.decode(path.prefix { $0 != UInt8(ascii: "/") }),
             let bucket = String(validating: name, as: UTF8.self).flatMap(BucketName.init)
         else { return false }

@@ -3,19 +3,19 @@ import ObjectAccess
 
 /// The body of a request, without its HTTP framing.
 package final class ExchangeBody: BodySource {
-    private let exchange: DoorExchange
+    private let exchange: APIExchange
     private var roomBytes: UInt64
 
     /// - Parameter limitBytes: a longer body is refused.
-    package init(_ exchange: DoorExchange, limitBytes: UInt64 = .max) {
+    package init(_ exchange: APIExchange, limitBytes: UInt64 = .max) {
         self.exchange = exchange
         self.roomBytes = limitBytes
     }
 
-    /// Why the body was refused, if that says more than a `BodyFault`.
+    /// Why the body was refused, if that says more than a `BodyError`.
     package private(set) var refusal: Refusal?
 
-    package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes = try await self.exchange.readBody(upTo: limit)
         try self.take(bytes.count)
         return bytes
@@ -23,13 +23,13 @@ package final class ExchangeBody: BodySource {
 
     package func read(
         into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(BodyFault) -> Int {
+    ) async throws(BodyError) -> Int {
         let count = try await self.exchange.readBody(into: &bytes, at: part)
         try self.take(count)
         return count
     }
 
-    private func take(_ count: Int) throws(BodyFault) {
+    private func take(_ count: Int) throws(BodyError) {
         guard UInt64(count) <= self.roomBytes else {
             self.refusal = Refusal(.bodyTooLarge)
             throw .malformed("the body is over its limit")
@@ -38,15 +38,15 @@ package final class ExchangeBody: BodySource {
     }
 }
 
-extension BodyFault {
-    package init(_ fault: HTTPExchangeFault) {
-        switch fault {
+extension BodyError {
+    package init(_ error: HTTPExchangeError) {
+        switch error {
         case .bodyTruncated: self = .truncated
         case .bodyMalformed(let refusal): self = .malformed("\(refusal)")
         case .tooSlow: self = .tooSlow
-        case .connection(let fault): self = .connection("\(fault)")
+        case .connection(let error): self = .connection("\(error)")
         case .aborted(let reason): self = .connection(reason)
-        case .bodyTooLarge, .outOfOrder, .lengthMismatch: self = .malformed("\(fault)")
+        case .bodyTooLarge, .outOfOrder, .lengthMismatch: self = .malformed("\(error)")
         }
     }
 }

@@ -4,7 +4,7 @@ import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Answers with the bytes of a file in a drive, for every door that lets people open files in a browser.
+/// Answers with the bytes of a file in a drive, for every door that lets users open files in a browser.
 package enum FileResponse {
     /// - Parameters:
     ///   - isDownload: whether browsers save the file. They show it otherwise.
@@ -12,11 +12,11 @@ package enum FileResponse {
     ///   - tag: the entity tag to send; nil: `Item.tag`.
     package static func serve(
         _ found: FoundItem, in drive: BucketName, for subject: Subject, of drives: DriveAccess,
-        to exchange: DoorExchange, isDownload: Bool = false,
+        to exchange: APIExchange, isDownload: Bool = false,
         modified stated: Timestamp? = nil, tag: String? = nil
     ) async throws(Refusal) {
         drives.reads.note(found.item, in: drive, by: subject, on: exchange.loop)
-        guard let object = found.object, let tag = EntityTag(tag ?? found.item.tag) else {
+        guard let object = found.object, let tag = ObjectETag(tag ?? found.item.tag) else {
             throw Refusal(.noSuchKey)
         }
         var response = ObjectResponse()
@@ -60,10 +60,10 @@ extension Item {
 
 extension ObjectHead {
     /// The head with another entity tag and date.
-    fileprivate func with(_ tag: EntityTag, modified: Timestamp) -> ObjectHead {
+    fileprivate func with(_ tag: ObjectETag, modified: Timestamp) -> ObjectHead {
         ObjectHead(
             version: self.version, manifest: self.manifest, isInline: self.isInline,
-            sealedFor: self.sealedFor, size: self.size, modified: modified, entityTag: tag,
+            sealedFor: self.sealedFor, size: self.size, modified: modified, etag: tag,
             sha256: self.sha256, checksums: self.checksums, attributes: self.attributes)
     }
 }

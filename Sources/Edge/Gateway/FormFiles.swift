@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import ObjectAccess
 
@@ -15,8 +15,8 @@ package final class FormFiles: BodySource {
     package private(set) var fields: [String: String] = [:]
 
     /// Nil unless the body is a form with files.
-    package init?(_ exchange: DoorExchange) {
-        guard let type = exchange.head.fields.first("content-type"),
+    package init?(_ exchange: APIExchange) {
+        guard let type = exchange.head.headers.first("content-type"),
             let decoder = FormDecoder(contentType: type)
         else { return nil }
         self.source = ExchangeBody(exchange)
@@ -26,7 +26,7 @@ package final class FormFiles: BodySource {
     package var refusal: Refusal? { self.source.refusal }
 
     /// The name of the next file; nil if there is none. What was left of the file before is skipped.
-    package func nextFile() async throws(BodyFault) -> String? {
+    package func nextFile() async throws(BodyError) -> String? {
         while true {
             switch try await self.nextEvent() {
             case .fileBegan(let name):
@@ -40,7 +40,7 @@ package final class FormFiles: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         while self.rest.isEmpty, self.isInFile {
             switch try await self.nextEvent() {
             case .fileBytes(let bytes): self.rest = bytes[...]
@@ -53,10 +53,10 @@ package final class FormFiles: BodySource {
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() async throws(BodyFault) -> FormDecoder.Event {
+    private func nextEvent() async throws(BodyError) -> FormDecoder.Event {
         while true {
             let event: FormDecoder.Event
-            do throws(FormFault) { event = try self.decoder.next() } catch {
+            do throws(FormError) { event = try self.decoder.next() } catch {
                 if error == .noFile { return .ended }
                 throw .malformed("the form is malformed")
             }

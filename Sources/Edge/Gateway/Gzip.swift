@@ -39,7 +39,7 @@ package enum Gzip {
 
     /// Whether the client names gzip, and doesn't refuse it (RFC 9110 §12.5.3).
     package static func isTaken(by head: RequestHead) -> Bool {
-        let codings = head.fields.text("accept-encoding")?.lowercased().split(separator: ",") ?? []
+        let codings = head.headers.text("accept-encoding")?.lowercased().split(separator: ",") ?? []
         return codings.contains { coding in
             let words = coding.split(separator: ";").map { $0.filter { $0 != " " } }
             return words.first == "gzip" && !words.dropFirst().contains { $0 == "q=0" }

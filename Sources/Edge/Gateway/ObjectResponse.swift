@@ -33,22 +33,22 @@ package struct ObjectResponse {
 
     /// Answers the request, or throws why not.
     package func serve(
-        _ object: HashedObject, of access: ObjectAccess, to exchange: DoorExchange
+        _ object: HashedObject, of access: ObjectAccess, to exchange: APIExchange
     ) async throws(Refusal) {
         // Only a reader knows where parts begin.
         if exchange.head.method == .head, self.part == nil {
             let head: ObjectHead
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 head = try await access.head(
                     object, version: self.version, age: self.age, deadline: exchange.deadline)
             } catch { throw Refusal(of: error) }
             if let begun = try await self.begin(head, exchange) {
-                exchange.respondToHead(begun.status, begun.fields, length: begun.lengthBytes)
+                exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
             }
             return
         }
         let reader: ObjectReader
-        do throws(AccessFault) {
+        do throws(AccessError) {
             reader = try await access.read(
                 object, version: self.version, age: self.age, on: exchange.loop,
                 deadline: exchange.deadline)
@@ -56,27 +56,27 @@ package struct ObjectResponse {
         let part = try await self.wantedPart(of: reader, exchange)
         guard let begun = try await self.begin(reader.head, exchange, part) else { return }
         if exchange.head.method == .head {
-            exchange.respondToHead(begun.status, begun.fields, length: begun.lengthBytes)
+            exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
         } else {
-            try await exchange.stream(begun.status, begun.fields, begun.body, of: reader)
+            try await exchange.stream(begun.status, begun.headers, begun.body, of: reader)
         }
     }
 
     /// Answers with a version whose head and manifest the door has already.
     package func serve(
         _ version: FoundObject, in bucket: BucketName, of access: ObjectAccess,
-        to exchange: DoorExchange
+        to exchange: APIExchange
     ) async throws(Refusal) {
         guard let begun = try await self.begin(version.head, exchange) else { return }
         if exchange.head.method == .head {
-            return exchange.respondToHead(begun.status, begun.fields, length: begun.lengthBytes)
+            return exchange.respondToHead(begun.status, begun.headers, length: begun.lengthBytes)
         }
         let reader: ObjectReader
-        do throws(AccessFault) {
+        do throws(AccessError) {
             reader = try await access.read(
                 version, in: bucket, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw Refusal(of: error) }
-        try await exchange.stream(begun.status, begun.fields, begun.body, of: reader)
+        try await exchange.stream(begun.status, begun.headers, begun.body, of: reader)
     }
 
     /// A part's place in the whole object.
@@ -94,10 +94,10 @@ package struct ObjectResponse {
     }
 
     private func wantedPart(
-        of reader: ObjectReader, _ exchange: DoorExchange
+        of reader: ObjectReader, _ exchange: APIExchange
     ) async throws(Refusal) -> WantedPart? {
         guard let number = self.part else { return nil }
-        guard !exchange.head.fields.contains("range") else {
+        guard !exchange.head.headers.contains("range") else {
             throw Refusal(
                 .invalidRequest, "Cannot specify both Range header and partNumber query parameter")
         }
@@ -107,7 +107,7 @@ package struct ObjectResponse {
             part.checksums = reader.head.checksums
             return part
         }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             part.checksums =
                 try await reader.listParts(from: number, limit: 1, deadline: exchange.deadline)
                 .first?.checksums ?? []
@@ -118,7 +118,7 @@ package struct ObjectResponse {
     /// Whether the client sent the object in parts, by its entity tag. An edge cuts a long body
     /// too, which makes no parts that a client knows.
     package static func isInParts(_ head: ObjectHead) -> Bool {
-        head.entityTag.text.utf8.contains(UInt8(ascii: "-"))
+        head.etag.text.utf8.contains(UInt8(ascii: "-"))
     }
 
     package static func part(
@@ -135,38 +135,38 @@ package struct ObjectResponse {
     /// A response that only lacks its body.
     private struct Begun {
         let status: Status
-        let fields: FieldBlock
+        let headers: HeaderBlock
         let body: OutgoingRanges
         var lengthBytes: UInt64 { self.body.lengthBytes }
     }
 
     /// Nil if the request was answered already.
     private func begin(
-        _ head: ObjectHead, _ exchange: DoorExchange, _ part: WantedPart? = nil
+        _ head: ObjectHead, _ exchange: APIExchange, _ part: WantedPart? = nil
     ) async throws(Refusal) -> Begun? {
         if let only = self.onlyVersion, only != Array(head.version.description.utf8) {
             throw Refusal(.noSuchVersion)
         }
         let plan = try ReadPlan(
-            exchange.head.method, exchange.head.fields, head, ranges: self.ranges,
+            exchange.head.method, exchange.head.headers, head, ranges: self.ranges,
             part: part?.range, changed: self.changed)
-        var fields = exchange.makeFields()
+        var headers = exchange.makeHeaders()
         let policy = exchange.bucketPrefix.isEmpty ? self.policy : .unrestricted
         let type = policy.contentType(for: self.contentType(of: head), request: exchange.head)
         func addSandbox(for type: String) {
             guard let sandbox = policy.sandbox(for: type) else { return }
-            fields.addChecked("Content-Security-Policy", sandbox)
+            headers.addChecked("Content-Security-Policy", sandbox)
         }
         if let part {
-            if let count = part.partCount { fields.add("x-amz-mp-parts-count", number: count) }
-            part.checksums.add(to: &fields, withType: part.partCount == nil)
+            if let count = part.partCount { headers.add("x-amz-mp-parts-count", number: count) }
+            part.checksums.add(to: &headers, withType: part.partCount == nil)
         }
         let body: OutgoingRanges
         var bodyType = type
         switch plan {
         case .whole: body = .one(0..<head.size)
         case .partial(let range):
-            fields.add(.bytes(range, size: head.size))
+            headers.add(.bytes(range, size: head.size))
             body = .one(range)
         case .several(let ranges):
             let parts = MultipartRanges(
@@ -174,14 +174,14 @@ package struct ObjectResponse {
             (body, bodyType) = (.several(parts), parts.contentType)
         case .notModified:
             addSandbox(for: type)
-            self.addValidators(of: head, to: &fields)
-            self.addVersion(of: head, to: &fields)
+            self.addValidators(of: head, to: &headers)
+            self.addVersion(of: head, to: &headers)
             self.addStored(
                 head.attributes.headers.filter {
                     $0.name == "cache-control" || $0.name == "expires"
                 },
-                to: &fields)
-            await exchange.respond(.notModified, fields)
+                to: &headers)
+            await exchange.respond(.notModified, headers)
             return nil
         case .preconditionFailed: throw Refusal(.preconditionFailed)
         case .unsatisfiable:
@@ -190,30 +190,30 @@ package struct ObjectResponse {
             refusal.details = [.init("ActualObjectSize", "\(head.size)")]
             throw refusal
         }
-        let download = PlannedDownload(body, etag: head.entityTag.text, sizeBytes: head.size)
+        let download = PlannedDownload(body, etag: head.etag.text, sizeBytes: head.size)
         if let refusal = await exchange.admitDownload?(download) { throw refusal }
         addSandbox(for: bodyType)
         self.describe(
-            head, isWhole: plan == .whole && part == nil, in: &fields, contentType: bodyType)
-        return Begun(status: plan == .whole ? .ok : .partialContent, fields: fields, body: body)
+            head, isWhole: plan == .whole && part == nil, in: &headers, contentType: bodyType)
+        return Begun(status: plan == .whole ? .ok : .partialContent, headers: headers, body: body)
     }
 
-    private func addValidators(of head: ObjectHead, to fields: inout FieldBlock) {
-        fields.add(etag: head.entityTag)
-        fields.add("Last-Modified", date: head.modified)
+    private func addValidators(of head: ObjectHead, to headers: inout HeaderBlock) {
+        headers.add(etag: head.etag)
+        headers.add("Last-Modified", date: head.modified)
     }
 
-    private func addVersion(of head: ObjectHead, to fields: inout FieldBlock) {
+    private func addVersion(of head: ObjectHead, to headers: inout HeaderBlock) {
         guard self.includesVersion else { return }
-        if let version { fields.add(version) } else { fields.add(version: head.version) }
+        if let version { headers.add(version) } else { headers.add(version: head.version) }
     }
 
-    private func addStored(_ stored: [ObjectField], to fields: inout FieldBlock) {
+    private func addStored(_ stored: [ObjectHeader], to headers: inout HeaderBlock) {
         for field in stored where !self.overrides.contains(where: { $0.name == field.name }) {
-            fields.addChecked(field.name, field.value)
+            headers.addChecked(field.name, field.value)
         }
         for (name, value) in self.overrides where name != "content-type" {
-            fields.addChecked(name, value)
+            headers.addChecked(name, value)
         }
     }
 
@@ -226,21 +226,21 @@ package struct ObjectResponse {
 
     /// The fields of a 200 or 206.
     private func describe(
-        _ head: ObjectHead, isWhole: Bool, in fields: inout FieldBlock, contentType: String
+        _ head: ObjectHead, isWhole: Bool, in headers: inout HeaderBlock, contentType: String
     ) {
-        self.addValidators(of: head, to: &fields)
-        self.addVersion(of: head, to: &fields)
-        fields.addChecked("Accept-Ranges", "bytes")
-        fields.addChecked("Content-Type", contentType)
-        self.addStored(head.attributes.headers, to: &fields)
+        self.addValidators(of: head, to: &headers)
+        self.addVersion(of: head, to: &headers)
+        headers.addChecked("Accept-Ranges", "bytes")
+        headers.addChecked("Content-Type", contentType)
+        self.addStored(head.attributes.headers, to: &headers)
         for field in head.attributes.metadata {
-            fields.addChecked("x-amz-meta-\(field.name)", field.value)
+            headers.addChecked("x-amz-meta-\(field.name)", field.value)
         }
         if let sha256 = head.sha256 {
-            fields.addChecked("x-holdfast-sha256", Hex.encode(sha256))
+            headers.addChecked("x-holdfast-sha256", Hex.encode(sha256))
         }
         // Clients would compare the whole object's checksum with the bytes of the part.
-        if self.includesChecksums, isWhole { head.checksums.add(to: &fields) }
+        if self.includesChecksums, isWhole { head.checksums.add(to: &headers) }
     }
 }
 
@@ -248,14 +248,14 @@ extension [ObjectChecksum] {
     /// As `x-amz-checksum-…` fields.
     ///
     /// - Parameter withType: whether to add how the checksums were made; a part has only one way.
-    package func add(to fields: inout FieldBlock, withType: Bool = true) {
+    package func add(to headers: inout HeaderBlock, withType: Bool = true) {
         for checksum in self {
             let parts = checksum.partCount == 0 ? "" : "-\(checksum.partCount)"
-            fields.addChecked(
+            headers.addChecked(
                 "x-amz-checksum-\(checksum.algorithm.name)", Base64.encode(checksum.value) + parts)
         }
         guard withType, let first = self.first else { return }
-        fields.addChecked(
+        headers.addChecked(
             "x-amz-checksum-type", first.partCount == 0 ? "FULL_OBJECT" : "COMPOSITE")
     }
 }

@@ -7,7 +7,7 @@ import ObjectAccess
 package struct Principal: Equatable, Sendable {
     /// The owner to whom the key belongs that signed the request.
     package let owner: OwnerID
-    /// Those of the owner, if that is a person.
+    /// Those of the owner, if that is a user.
     package let teams: [Membership]
     /// What the audit log calls the key or the session.
     package let label: String
@@ -25,12 +25,12 @@ package struct Principal: Equatable, Sendable {
         self.accessKey = accessKey
     }
 
-    /// The owner, as drives check their rights. Nil for a name that no person can have.
+    /// The owner, as drives check their rights. Nil for a name that no user can have.
     ///
     /// - Parameter address: the client's, for the audit log.
     package func subject(at address: String) -> Subject? {
-        guard let person = PersonName(self.owner.text) else { return nil }
-        var subject = Subject(person)
+        guard let user = UserName(self.owner.text) else { return nil }
+        var subject = Subject(user)
         subject.teams = self.teams
         subject.origin = RequestOrigin(address: address, label: self.label)
         return subject
@@ -40,7 +40,7 @@ package struct Principal: Equatable, Sendable {
 extension ObjectAccess {
     /// The access for the principal who sent a request.
     package convenience init(
-        _ access: ObjectAccess, for principal: Principal, _ exchange: DoorExchange
+        _ access: ObjectAccess, for principal: Principal, _ exchange: APIExchange
     ) {
         self.init(
             access, lease: exchange.lease,

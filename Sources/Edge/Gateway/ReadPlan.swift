@@ -28,14 +28,14 @@ package enum ReadPlan: Equatable, Sendable {
     ///   - part: the range of the part that the client names; nil: it names none.
     ///   - changed: See `ObjectResponse.changed`.
     package init(
-        _ method: Method, _ fields: Fields, _ head: ObjectHead, ranges: RangeSupport = .single,
+        _ method: Method, _ headers: Headers, _ head: ObjectHead, ranges: RangeSupport = .single,
         part: Range<UInt64>? = nil, changed: Timestamp? = nil
     ) throws(Refusal) {
-        guard let conditions = Conditions(fields) else {
+        guard let conditions = Conditions(headers) else {
             throw Refusal(.invalidArgument, "A conditional header is malformed")
         }
         // Most requests end here.
-        if conditions.isEmpty, part == nil, !fields.contains("range") {
+        if conditions.isEmpty, part == nil, !headers.contains("range") {
             self = .whole
             return
         }
@@ -50,7 +50,7 @@ package enum ReadPlan: Equatable, Sendable {
                 self = part.isEmpty ? .whole : .partial(part)
                 return
             }
-            guard let value = fields.first("range"), let range = RangeRequest(value),
+            guard let value = headers.first("range"), let range = RangeRequest(value),
                 ranges == .single ? range.specifiers.count == 1 : method == .get,
                 conditions.honoursRange(current: current)
             else {

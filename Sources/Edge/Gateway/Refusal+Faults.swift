@@ -4,8 +4,8 @@ import HTTPSyntax
 import ObjectAccess
 
 extension Refusal {
-    package init(of fault: AccessFault) {
-        switch fault {
+    package init(of error: AccessError) {
+        switch error {
         case .noSuchBucket(let name):
             self.init(.noSuchBucket)
             self.details = [Detail("BucketName", name.text)]
@@ -31,7 +31,7 @@ extension Refusal {
         case .bodyTooLarge(let limitBytes):
             self.init(.bodyTooLarge)
             self.details = [Detail("MaxSizeAllowed", "\(limitBytes)")]
-        case .source(let fault): self.init(of: fault)
+        case .source(let error): self.init(of: error)
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .overloaded: self.init(.overloaded)
         case .quotaExceeded: self.init(.quotaExceeded)
@@ -43,8 +43,8 @@ extension Refusal {
         }
     }
 
-    package init(of fault: BodyFault) {
-        switch fault {
+    package init(of error: BodyError) {
+        switch error {
         case .truncated: self.init(.incompleteBody)
         case .malformed(let reason): self.init(.invalidRequest, cause: reason)
         case .tooSlow: self.init(.bodyTooSlow)
@@ -55,8 +55,8 @@ extension Refusal {
         }
     }
 
-    package init(of fault: ClusterFault) {
-        switch fault {
+    package init(of error: ClusterError) {
+        switch error {
         case .unavailable(let reason): self.init(.unavailable, cause: reason)
         case .diskFull(let reason): self.init(.diskFull, cause: reason)
         case .outcomeUnknown(let reason), .malformed(let reason):

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 import Signing
@@ -78,7 +78,7 @@ package struct Refusal: Error, Equatable, Sendable {
 }
 
 extension SigV4Refusal {
-    /// Facts that help a person to find the mistake in a client.
+    /// Facts that help a user to find the mistake in a client.
     fileprivate var details: [Refusal.Detail] {
         switch self {
         case .unknownAccessKey(let id): [.init("AWSAccessKeyId", id)]

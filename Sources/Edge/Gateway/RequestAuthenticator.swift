@@ -25,23 +25,23 @@ package final class RequestAuthenticator: Sendable {
     private let environment: any Environment
     private let cluster: ClusterClient
     private let rules = SigV4Rules()
-    private let known = FactCache<KeyName, KnownKey, ClusterFault>(
-        lifetime: RequestAuthenticator.keyLifetime, mostFacts: RequestAuthenticator.mostKeys,
-        mostAbsences: RequestAuthenticator.mostAbsences)
+    private let known = TTLCache<KeyName, KnownKey, ClusterError>(
+        lifetime: RequestAuthenticator.keyLifetime, maxFacts: RequestAuthenticator.maxKeys,
+        maxAbsences: RequestAuthenticator.maxAbsences)
 
-    private let proofs = FactCache<ProofName, SigV2Verdict, ClusterFault>(
-        lifetime: RequestAuthenticator.keyLifetime, mostFacts: RequestAuthenticator.mostProofs,
-        mostAbsences: 0)
+    private let proofs = TTLCache<ProofName, SigV2Verdict, ClusterError>(
+        lifetime: RequestAuthenticator.keyLifetime, maxFacts: RequestAuthenticator.maxProofs,
+        maxAbsences: 0)
 
     /// How long a disabled key may still work, and a new key may be refused if a client tried it
     /// before it was made.
     private static let keyLifetime: Duration = .seconds(1)
     /// Keys remembered together.
-    private static let mostKeys = 10_000
+    private static let maxKeys = 10_000
     /// Unknown keys remembered together, so that metadata is not asked for each repetition.
-    private static let mostAbsences = 1_000
+    private static let maxAbsences = 1_000
     /// Verdicts on signatures of version 2 remembered together, refusals among them.
-    private static let mostProofs = 1_000
+    private static let maxProofs = 1_000
     /// The longest name of a region that meta nodes accept.
     private static let regionLimitBytes = 64
 
@@ -78,7 +78,7 @@ package final class RequestAuthenticator: Sendable {
     package var wallClock: Timestamp { self.environment.wallClock }
 
     /// Throws if the request has no signature, or an invalid one.
-    package func authenticate(_ exchange: DoorExchange) async throws(Refusal) -> Requester {
+    package func authenticate(_ exchange: APIExchange) async throws(Refusal) -> Requester {
         var request = SignableRequest(exchange.head)
         request.bucketPrefix = Array(exchange.bucketPrefix)
         let old: SigV2Claim?
@@ -105,7 +105,7 @@ package final class RequestAuthenticator: Sendable {
     }
 
     private func authenticate(
-        _ claim: SigV2Claim, _ exchange: DoorExchange
+        _ claim: SigV2Claim, _ exchange: APIExchange
     ) async throws(Refusal) -> Requester {
         try self.clock.mustBeFitForEdges()
         if let refusal = claim.refusalOfTime(now: self.environment.wallClock) {
@@ -130,7 +130,7 @@ package final class RequestAuthenticator: Sendable {
     ///   - policy: in Base64, as it was sent.
     ///   - field: the value of a form's field, by its name in lower case.
     package func signer(
-        ofPolicy policy: String, _ field: (String) -> String?, for exchange: DoorExchange
+        ofPolicy policy: String, _ field: (String) -> String?, for exchange: APIExchange
     ) async throws(Refusal) -> Principal {
         try self.clock.mustBeFitForEdges()
         if let accessKey = field("awsaccesskeyid") {
@@ -155,7 +155,7 @@ package final class RequestAuthenticator: Sendable {
 
     /// Nil if the key did not make the signature. The request stops if the key is revoked later.
     private func signer(
-        of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: DoorExchange
+        of accessKey: String, proving text: String, _ signature: [UInt8], for exchange: APIExchange
     ) async throws(Refusal) -> Principal? {
         exchange.requireCredential {
             try await self.signer(of: accessKey, proving: text, signature, deadline: $0) != nil
@@ -175,9 +175,9 @@ package final class RequestAuthenticator: Sendable {
         }
         let name = ProofName(accessKey: accessKey, sha256: SHA256.hash(text + signature))
         let verdict: SigV2Verdict?
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             verdict = try await self.proofs.fact(name, in: self.environment, deadline: deadline) {
-                () async throws(ClusterFault) -> SigV2Verdict? in
+                () async throws(ClusterError) -> SigV2Verdict? in
                 let proof = try await self.cluster.sigV2Proof(
                     of: id, over: text, signature: signature, deadline: deadline)
                 switch proof {
@@ -201,8 +201,8 @@ package final class RequestAuthenticator: Sendable {
     /// Who acts with a key; `nil` if its owner is disabled or has got a new password since.
     private func principal(
         of key: AccessKey, deadline: Instant
-    ) async throws(ClusterFault) -> Principal? {
-        let user = try await self.cluster.person(key.owner, deadline: deadline)
+    ) async throws(ClusterError) -> Principal? {
+        let user = try await self.cluster.user(key.owner, deadline: deadline)
         // Backups include the files of disabled users.
         guard user?.isDisabled != true || key.id.isForBackup, !key.isRevoked(by: user) else {
             return nil
@@ -212,7 +212,7 @@ package final class RequestAuthenticator: Sendable {
 
     /// Looks up a key for a request, which stops if the key is revoked later.
     private func key(
-        of name: String, _ scope: SigV4Scope, for exchange: DoorExchange
+        of name: String, _ scope: SigV4Scope, for exchange: APIExchange
     ) async throws(Refusal) -> (Principal, SigV4SigningKey) {
         exchange.requireCredential { deadline in
             _ = try await self.key(of: name, scope, deadline: deadline)
@@ -229,10 +229,10 @@ package final class RequestAuthenticator: Sendable {
             scope.region.utf8.count <= Self.regionLimitBytes
         else { throw Refusal(of: unknown) }
         let found: KnownKey?
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             found = try await self.known.fact(
                 KeyName(accessKey: name, scope: scope), in: self.environment, deadline: deadline
-            ) { () async throws(ClusterFault) -> KnownKey? in
+            ) { () async throws(ClusterError) -> KnownKey? in
                 guard
                     let (stored, key) = try await self.cluster.signingKey(
                         of: accessKey, scope: scope, deadline: deadline),
@@ -261,10 +261,10 @@ extension ClockView {
 extension SignableRequest {
     /// The request as it was sent.
     package init(_ head: RequestHead) {
-        let headers = (0..<head.fields.count).map { index in
+        let headers = (0..<head.headers.count).map { index in
             Header(
-                String(decoding: head.fields.name(at: index), as: UTF8.self),
-                Array(head.fields.value(at: index)))
+                String(decoding: head.headers.name(at: index), as: UTF8.self),
+                Array(head.headers.value(at: index)))
         }
         self.init(
             method: head.method.description, rawPath: Array(head.path),

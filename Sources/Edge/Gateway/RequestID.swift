@@ -15,17 +15,17 @@ package struct RequestID: Hashable, Sendable, CustomStringConvertible {
     /// `x-amz-request-id`: in upper-case hexadecimal, as S3's are.
     package var text: String {
         String(unsafeUninitializedCapacity: 33) { text in
-            let end = Self.write(self.incarnation, to: text, at: 0, leastDigits: 1)
+            let end = Self.write(self.incarnation, to: text, at: 0, minDigits: 1)
             text[end] = UInt8(ascii: "0")
-            return Self.write(self.count, to: text, at: end + 1, leastDigits: 12)
+            return Self.write(self.count, to: text, at: end + 1, minDigits: 12)
         }
     }
 
     private static func write(
         _ number: UInt64, to text: UnsafeMutableBufferPointer<UInt8>, at start: Int,
-        leastDigits: Int
+        minDigits: Int
     ) -> Int {
-        let digits = max(leastDigits, (64 - number.leadingZeroBitCount + 3) / 4)
+        let digits = max(minDigits, (64 - number.leadingZeroBitCount + 3) / 4)
         for place in 0..<digits {
             let digit = UInt8(truncatingIfNeeded: number >> UInt64(4 * (digits - 1 - place))) & 15
             text[start + place] =

@@ -4,7 +4,7 @@ import Primitives
 /// The `response-…` parameters by which a signed URL replaces stored headers
 /// (Amazon S3 API Reference, GetObject).
 package enum ResponseOverrides {
-    private static let fields: [(parameter: String, field: String)] = [
+    private static let headers: [(parameter: String, field: String)] = [
         ("response-cache-control", "cache-control"),
         ("response-content-disposition", "content-disposition"),
         ("response-content-encoding", "content-encoding"),
@@ -21,7 +21,7 @@ package enum ResponseOverrides {
         var overrides: [(name: String, value: String)] = []
         for piece in QueryParameter.split(query) {
             guard let name = PercentCoding.decode(piece.name),
-                let known = self.fields.first(where: { $0.parameter.utf8.elementsEqual(name) }),
+                let known = self.headers.first(where: { $0.parameter.utf8.elementsEqual(name) }),
                 !overrides.contains(where: { $0.name == known.field })
             else { continue }
             // A line end in a value would add other fields.

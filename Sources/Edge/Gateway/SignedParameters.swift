@@ -36,7 +36,7 @@ extension RequestHead {
             guard let value = PercentCoding.decode(parameter.value ?? []),
                 value.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 })
             else { throw Refusal(.invalidArgument, "\(name) is no value of a header") }
-            if let header = self.fields.first(named: name) {
+            if let header = self.headers.first(named: name) {
                 guard header.elementsEqual(value) else {
                     throw Refusal(
                         .invalidArgument, "\(name) differs between the URL and the headers")

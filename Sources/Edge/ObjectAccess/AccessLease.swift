@@ -69,13 +69,13 @@ package final class AccessLease: Sendable {
     ///
     /// - Throws: `.forbidden` from the first failed check on, even if access is granted again;
     ///   `.unavailable` if metadata hasn't answered within the grace period and the stall timeout.
-    package func validate() async throws(AccessFault) {
+    package func validate() async throws(AccessError) {
         let now = self.loop.now
         let due = self.state.withLock { $0.isRevoked || now >= $0.nextCheck ? $0 : nil }
         guard let due else { return }
         guard !due.isRevoked else { throw .forbidden }
-        let mayContinue = now + MetadataSilence.patience < due.confirmed + due.gracePeriod
-        let deadline = now + (mayContinue ? MetadataSilence.patience : Self.stallTimeout)
+        let mayContinue = now + MetadataSilence.timeout < due.confirmed + due.gracePeriod
+        let deadline = now + (mayContinue ? MetadataSilence.timeout : Self.stallTimeout)
         var isGranted = true
         var failure: (any Error)?
         for case let check? in [due.credential, due.readPermission, due.writePermission]

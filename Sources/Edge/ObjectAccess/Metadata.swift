@@ -2,7 +2,7 @@ import Catalog
 import ClusterClient
 import Primitives
 
-/// Commands and queries for the groups, with their faults as `AccessFault`.
+/// Commands and queries for the groups, with their faults as `AccessError`.
 package struct Metadata: Sendable {
     package let cluster: ClusterClient
     /// Must be valid for every command; `nil` for work that belongs to no request.
@@ -10,24 +10,24 @@ package struct Metadata: Sendable {
 
     package func submit<Asked: Command>(
         _ command: Asked, deadline: Instant
-    ) async throws(AccessFault) -> Asked.Outcome {
+    ) async throws(AccessError) -> Asked.Outcome {
         try await self.lease?.validate()
-        return try await self.asking { () throws(ClusterFault) in
+        return try await self.asking { () throws(ClusterError) in
             try await self.cluster.submit(command, deadline: deadline)
         }
     }
 
     package func query<Asked: Query>(
         _ query: Asked, deadline: Instant
-    ) async throws(AccessFault) -> QueryResult<Asked.Answer> {
-        try await self.asking { () throws(ClusterFault) in
+    ) async throws(AccessError) -> QueryResult<Asked.Answer> {
+        try await self.asking { () throws(ClusterError) in
             try await self.cluster.query(query, deadline: deadline)
         }
     }
 
     package func asking<Value>(
-        _ ask: () async throws(ClusterFault) -> Value
-    ) async throws(AccessFault) -> Value {
-        do throws(ClusterFault) { return try await ask() } catch { throw AccessFault(error) }
+        _ ask: () async throws(ClusterError) -> Value
+    ) async throws(AccessError) -> Value {
+        do throws(ClusterError) { return try await ask() } catch { throw AccessError(error) }
     }
 }

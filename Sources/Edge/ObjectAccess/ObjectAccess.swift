@@ -80,8 +80,8 @@ package final class ObjectAccess: Sendable {
     }
 
     /// The files of a drive as objects; nil for a bucket whose objects have keys.
-    func paths(in bucket: Bucket, deadline: Instant) async throws(AccessFault) -> DrivePaths? {
-        guard bucket.isDrive, let owner = PersonName(bucket.owner.text) else { return nil }
+    func paths(in bucket: Bucket, deadline: Instant) async throws(AccessError) -> DrivePaths? {
+        guard bucket.isDrive, let owner = UserName(bucket.owner.text) else { return nil }
         guard !self.isForOwners else {
             return DrivePaths(bucket.name, self.metadata, for: owner.subject)
         }
@@ -92,7 +92,7 @@ package final class ObjectAccess: Sendable {
 
     func paths(
         in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> DrivePaths? {
+    ) async throws(AccessError) -> DrivePaths? {
         let known = try await self.buckets.knownBucket(bucket, deadline: deadline)
         return try await self.paths(in: known, deadline: deadline)
     }
@@ -103,7 +103,7 @@ package final class ObjectAccess: Sendable {
     package func delete(
         _ key: ObjectKey, in bucket: BucketName, precondition: ObjectPrecondition = .none,
         deadline: Instant
-    ) async throws(AccessFault) -> Deletion {
+    ) async throws(AccessError) -> Deletion {
         if let paths = try await self.paths(in: bucket, deadline: deadline) {
             try await paths.delete(key, precondition, deadline: deadline)
             return .gone
@@ -121,7 +121,7 @@ package final class ObjectAccess: Sendable {
     /// One page of a listing. A page shows every write that was acknowledged before the call.
     package func list(
         _ list: ListObjects, deadline: Instant
-    ) async throws(AccessFault) -> ObjectPage {
+    ) async throws(AccessError) -> ObjectPage {
         if let paths = try await self.paths(in: list.bucket, deadline: deadline) {
             return try await paths.list(list, deadline: deadline)
         }
@@ -145,7 +145,7 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     /// The memory for the bodies of all uploads.
     package var intakeBudgetBytes = 64 << 20
     /// How long an upload that has begun waits for more of this memory.
-    package var intakePatience: Duration = .seconds(30)
+    package var intakeTimeout: Duration = .seconds(30)
     /// The size of the block cache. It shrinks by the bytes that readers hold.
     package var cacheBytes = 128 << 20
     /// The size of the cache for heads, bytes of small objects, and names of missing objects.
@@ -159,14 +159,14 @@ package struct ObjectAccessSettings: Sendable, Equatable {
     /// constant amount of memory, because its rows are committed while it arrives.
     package var largestBodyBytes: UInt64 = 1 << 40
     /// How long stored chunks wait for their row to fill before a shorter row is committed.
-    package var rowPatience: Duration = .seconds(600)
+    package var rowTimeout: Duration = .seconds(600)
     /// How long a stored chunk may stay unnamed before its upload fails. Stores delete unnamed
     /// chunks, but only after a longer time (`JanitorSettings.orphanGrace`).
     package var uploadLifetime: Duration = .seconds(5 * 3_600)
     /// How long an edge uses what it knows of a bucket. Permissions may be out of date for as long.
     package var bucketLifetime: Duration = .seconds(1)
     /// The most buckets to remember.
-    package var mostBuckets = 10_000
+    package var maxBuckets = 10_000
 
     package init() {}
 }

@@ -1,7 +1,7 @@
 import HTTPSyntax
 
 /// All operations, a line each: method, the parameter that names the operation, Amazon's name for
-/// it, and the function that answers it. `ops/s3-compatibility.md` has a row for each.
+/// it, and the function that answers it. `ops/reference/s3-compatibility.md` has a row for each.
 extension S3Route {
     package static let all: [S3Route] =
         [

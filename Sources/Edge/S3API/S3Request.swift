@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -7,7 +7,7 @@ import Primitives
 
 /// A request whose signature is valid, with what an operation needs to answer it.
 package struct S3Request {
-    let exchange: DoorExchange
+    let exchange: APIExchange
     let query: S3Query
     let requester: Requester
     let access: ObjectAccess
@@ -16,7 +16,7 @@ package struct S3Request {
     let region: String
 
     var owner: OwnerID { self.requester.principal.owner }
-    var fields: Fields { self.exchange.head.fields }
+    var headers: Headers { self.exchange.head.headers }
     var deadline: Instant { self.exchange.deadline }
 
     /// Throws unless the requester may do this.
@@ -32,7 +32,7 @@ package struct S3Request {
             try await self.authority.authorise(
                 self.requester.principal, to: action, resource, for: self.exchange)
         } catch { throw S3Refusal(error) }
-        guard let expected = self.fields.stated(expectation), expected != self.owner.text else {
+        guard let expected = self.headers.stated(expectation), expected != self.owner.text else {
             return
         }
         throw S3Refusal(.accessDenied, "The bucket does not belong to \(expected)")
@@ -59,7 +59,7 @@ package struct S3Request {
         let body = self.body(put.form)
         var collected: [UInt8] = []
         var isOver = false
-        do throws(BodyFault) {
+        do throws(BodyError) {
             while !isOver {
                 let bytes = try await body.next(upTo: 64 << 10)
                 if bytes.isEmpty { break }
@@ -76,13 +76,13 @@ package struct S3Request {
 
     /// Answers without a body.
     func respond(_ status: Status = .ok) async {
-        await self.exchange.respond(status, self.exchange.makeFields())
+        await self.exchange.respond(status, self.exchange.makeHeaders())
     }
 
-    /// - Parameter fields: of `makeFields`, and more.
-    func respond(_ xml: XMLWriter, _ fields: FieldBlock? = nil) async {
-        var fields = fields ?? self.exchange.makeFields()
-        fields.addChecked("Content-Type", "application/xml")
-        await self.exchange.respond(.ok, fields, body: xml.bytes)
+    /// - Parameter headers: of `makeHeaders`, and more.
+    func respond(_ xml: XMLWriter, _ headers: HeaderBlock? = nil) async {
+        var headers = headers ?? self.exchange.makeHeaders()
+        headers.addChecked("Content-Type", "application/xml")
+        await self.exchange.respond(.ok, headers, body: xml.bytes)
     }
 }

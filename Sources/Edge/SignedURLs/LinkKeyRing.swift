@@ -10,7 +10,7 @@ import Synchronization
 
 /// Returns the public halves of link keys.
 package protocol LinkKeySource: Sendable {
-    func linkKeys(deadline: Instant) async throws(ClusterFault) -> [LinkKey]
+    func linkKeys(deadline: Instant) async throws(ClusterError) -> [LinkKey]
 }
 
 extension ClusterClient: LinkKeySource {}
@@ -27,9 +27,9 @@ final class LinkKeyRing: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let facts = FactCache<Name, Keys, ClusterFault>(
-        lifetime: LinkKeyRing.lifetime, renewalAge: LinkKeyRing.renewalAge, mostFacts: 1,
-        mostAbsences: 0)
+    private let facts = TTLCache<Name, Keys, ClusterError>(
+        lifetime: LinkKeyRing.lifetime, renewalAge: LinkKeyRing.renewalAge, maxFacts: 1,
+        maxAbsences: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
         self.environment = environment
@@ -37,11 +37,11 @@ final class LinkKeyRing: Sendable {
     }
 
     func keys(deadline: Instant) async throws(Refusal) -> Keys {
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let keys = try await self.facts.factOrLast(
                 .all, in: self.environment, deadline: deadline
             ) {
-                (deadline) async throws(ClusterFault) -> Keys? in
+                (deadline) async throws(ClusterError) -> Keys? in
                 Self.usable(try await self.source.linkKeys(deadline: deadline))
             }
             return keys ?? [:]

@@ -17,11 +17,11 @@ package final class LinkScope: Sendable {
     package let isSuspended: Bool
 
     /// - Parameter user: The bucket's owner, or `nil` if the owner is no user.
-    init(_ bucket: Bucket, user: Person?, links: BucketLinks, revoked: Set<UInt64>) {
+    init(_ bucket: Bucket, user: User?, links: BucketLinks, revoked: Set<UInt64>) {
         self.bucket = bucket
         self.links = links
         self.revoked = revoked
-        self.epochs = LinkDoor.epochs(of: links, keyEpoch: user?.keyEpoch ?? 0)
+        self.epochs = SignedURLAPI.epochs(of: links, keyEpoch: user?.keyEpoch ?? 0)
         self.isSuspended = user?.isDisabled == true || bucket.isDrive
     }
 }
@@ -29,13 +29,13 @@ package final class LinkScope: Sendable {
 /// Returns what scopes are made of.
 package protocol LinkScopeSource: Sendable {
     /// The bucket as it is now.
-    func currentBucket(_ name: BucketName, deadline: Instant) async throws(AccessFault) -> Bucket
+    func currentBucket(_ name: BucketName, deadline: Instant) async throws(AccessError) -> Bucket
     /// The current list; nil if there is no such bucket.
     func revokedLinks(
         of bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> RevokedLinks?
+    ) async throws(AccessError) -> RevokedLinks?
     /// The user who is this owner, or `nil` if the owner is no user.
-    func user(_ owner: OwnerID, deadline: Instant) async throws(AccessFault) -> Person?
+    func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User?
 }
 
 extension Buckets: LinkScopeSource {}
@@ -50,9 +50,9 @@ package final class LinkScopes: Sendable {
     /// How long a revoked link may still work.
     private static let lifetime: Duration = .seconds(1)
     /// Buckets remembered together; beyond this number, all are forgotten.
-    private static let mostBuckets = 10_000
+    private static let maxBuckets = 10_000
     /// Lists remembered together, 64 KiB each at most.
-    private static let mostLists = 256
+    private static let maxLists = 256
     /// How long a list may take up memory. It never changes under its revision.
     private static let listLifetime: Duration = .seconds(600)
 
@@ -68,11 +68,11 @@ package final class LinkScopes: Sendable {
 
     private let environment: any Environment
     private let source: any LinkScopeSource
-    private let lists = FactCache<ListName, List, AccessFault>(
-        lifetime: LinkScopes.listLifetime, mostFacts: LinkScopes.mostLists, mostAbsences: 0)
-    private let scopes = FactCache<BucketName, LinkScope, AccessFault>(
+    private let lists = TTLCache<ListName, List, AccessError>(
+        lifetime: LinkScopes.listLifetime, maxFacts: LinkScopes.maxLists, maxAbsences: 0)
+    private let scopes = TTLCache<BucketName, LinkScope, AccessError>(
         lifetime: LinkScopes.lifetime, lastAnswerLifetime: LinkScopes.lastAnswerLifetime,
-        mostFacts: LinkScopes.mostBuckets, mostAbsences: 0)
+        maxFacts: LinkScopes.maxBuckets, maxAbsences: 0)
 
     package init(environment: any Environment, source: any LinkScopeSource) {
         self.environment = environment
@@ -81,19 +81,19 @@ package final class LinkScopes: Sendable {
 
     package func scope(
         of name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> LinkScope {
-        let patience = min(deadline, self.environment.now + MetadataSilence.patience)
+    ) async throws(AccessError) -> LinkScope {
+        let timeout = min(deadline, self.environment.now + MetadataSilence.timeout)
         let scope = try await self.scopes.factOrLast(
-            name, in: self.environment, deadline: patience, isSilence: Self.isSilence
-        ) { (deadline) async throws(AccessFault) -> LinkScope? in
+            name, in: self.environment, deadline: timeout, isSilence: Self.isSilence
+        ) { (deadline) async throws(AccessError) -> LinkScope? in
             try await self.fetch(name, deadline: deadline)
         }
         guard let scope else { throw .noSuchBucket(name) }
         return scope
     }
 
-    private static func isSilence(_ fault: AccessFault) -> Bool {
-        if case .unavailable = fault { true } else { false }
+    private static func isSilence(_ error: AccessError) -> Bool {
+        if case .unavailable = error { true } else { false }
     }
 
     /// Drops the last answer after a change that this edge made.
@@ -102,7 +102,7 @@ package final class LinkScopes: Sendable {
     /// Nil if the bucket went while its list was fetched.
     private func fetch(
         _ name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> LinkScope? {
+    ) async throws(AccessError) -> LinkScope? {
         let bucket = try await self.source.currentBucket(name, deadline: deadline)
         let user = try await self.source.user(bucket.owner, deadline: deadline)
         guard bucket.links.revokedCount > 0 else {
@@ -110,7 +110,7 @@ package final class LinkScopes: Sendable {
         }
         let key = ListName(bucket: name, revision: bucket.links.revision)
         let list = try await self.lists.fact(key, in: self.environment, deadline: deadline) {
-            () async throws(AccessFault) -> List? in
+            () async throws(AccessError) -> List? in
             let found = try await self.source.revokedLinks(of: name, deadline: deadline)
             return found.map { List(links: $0.links, revoked: Set($0.revoked.map(\.number))) }
         }

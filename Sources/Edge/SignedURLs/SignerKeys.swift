@@ -13,7 +13,7 @@ struct Signer: Sendable {
     /// Nil for the cluster's own keys, and for a key that this release cannot use.
     init?(_ key: LinkKey) {
         guard let grant = key.grant else { return nil }
-        do throws(SignerKeyFault) {
+        do throws(SignerKeyError) {
             self.publicKey = try SignerPublicKey(bytes: key.publicKey)
         } catch {
             return nil
@@ -35,21 +35,21 @@ final class SignerKeys: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let facts = FactCache<Name, Signers, ClusterFault>(
+    private let facts = TTLCache<Name, Signers, ClusterError>(
         lifetime: SignerKeys.lifetime, lastAnswerLifetime: SignerKeys.lastAnswerLifetime,
-        mostFacts: 1, mostAbsences: 0)
+        maxFacts: 1, maxAbsences: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
         self.environment = environment
         self.source = source
     }
 
-    func signers(deadline: Instant) async throws(ClusterFault) -> Signers {
-        let patience = min(deadline, self.environment.now + MetadataSilence.patience)
+    func signers(deadline: Instant) async throws(ClusterError) -> Signers {
+        let timeout = min(deadline, self.environment.now + MetadataSilence.timeout)
         let signers = try await self.facts.factOrLast(
-            .all, in: self.environment, deadline: patience
+            .all, in: self.environment, deadline: timeout
         ) {
-            (deadline) async throws(ClusterFault) -> Signers? in
+            (deadline) async throws(ClusterError) -> Signers? in
             var signers: Signers = [:]
             for key in try await self.source.linkKeys(deadline: deadline) {
                 signers[key.id] = Signer(key)

@@ -16,8 +16,8 @@ final class YoungLinkKeys: Sendable {
 
     private let environment: any Environment
     private let source: any LinkKeySource
-    private let facts = FactCache<Name, [LinkKey], ClusterFault>(
-        lifetime: YoungLinkKeys.lifetime, mostFacts: 1, mostAbsences: 0)
+    private let facts = TTLCache<Name, [LinkKey], ClusterError>(
+        lifetime: YoungLinkKeys.lifetime, maxFacts: 1, maxAbsences: 0)
 
     init(environment: any Environment, source: any LinkKeySource) {
         self.environment = environment
@@ -26,9 +26,9 @@ final class YoungLinkKeys: Sendable {
 
     /// Nil if there is no such key, or if metadata does not answer.
     func key(_ id: LinkKeyID, deadline: Instant) async -> Ed25519PublicKey? {
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let keys = try await self.facts.fact(.all, in: self.environment, deadline: deadline) {
-                () async throws(ClusterFault) -> [LinkKey]? in
+                () async throws(ClusterError) -> [LinkKey]? in
                 try await self.source.linkKeys(deadline: deadline)
             }
             let key = keys?.first { $0.id == id.description && $0.algorithm == .ed25519 }

@@ -5,7 +5,7 @@ import Primitives
 /// What the path of a URL names.
 package struct DAVPath: Equatable {
     package enum Place: Equatable {
-        /// The folder of all drives that a person may open.
+        /// The folder of all drives that a user may open.
         case drives
         case item(BucketName, ItemPath)
         /// A folder of chunks that sync clients send, and a chunk in it. Without a name: the folder of these folders.
@@ -19,24 +19,24 @@ package struct DAVPath: Equatable {
     package let place: Place
     /// The URL's path up to the drive or the mount, percent-encoded, without a slash at its end.
     package let base: String
-    /// Whether it is in the drive of the person as sync clients see it, with what others share.
+    /// Whether it is in the drive of the user as sync clients see it, with what others share.
     package private(set) var isInTree = false
     /// What the path leads into, if that is no item of the own drive.
     package private(set) var mount: MountedItem?
-    /// The first name below the root of the person's own drive, as the URL has it.
+    /// The first name below the root of the user's own drive, as the URL has it.
     private(set) var treeName: ItemName?
 
     static let drivesPrefix = "/dav"
-    /// The drive of the person, as sync clients and rclone ask for it.
+    /// The drive of the user, as sync clients and rclone ask for it.
     private static let ownPrefix = ["remote.php", "webdav"]
     private static let clientPrefix = ["remote.php", "dav"]
-    /// Each has a folder for each person.
+    /// Each has a folder for each user.
     private static let clientFolders = ["files", "uploads", "trashbin", "versions"]
 
     /// - Parameters:
     ///   - path: as it was sent.
-    ///   - person: who asks.
-    package init(_ path: ArraySlice<UInt8>, for person: PersonName) throws(DAVProblem) {
+    ///   - user: who asks.
+    package init(_ path: ArraySlice<UInt8>, for user: UserName) throws(DAVProblem) {
         var words: [String] = []
         // rclone writes `/dav/./ada:1k9x`, since a relative URL can't begin with `ada:` (RFC 3986 §4.2).
         for segment in path.split(separator: UInt8(ascii: "/"))
@@ -47,16 +47,16 @@ package struct DAVPath: Equatable {
             words.append(word)
         }
         if words.starts(with: Self.ownPrefix) {
-            try self.init(person.drive, Self.ownPrefix, words.dropFirst(2))
+            try self.init(user.drive, Self.ownPrefix, words.dropFirst(2))
             (self.isInTree, self.treeName) = (true, self.names.first)
         } else if words.starts(with: Self.clientPrefix) {
             guard words.count > 2, Self.clientFolders.contains(words[2]) else {
                 throw .noSuchCall
             }
-            guard words.count > 3, words[3] == person.text else { throw .notFound }
+            guard words.count > 3, words[3] == user.text else { throw .notFound }
             let (base, rest) = (words.prefix(4), words.dropFirst(4))
             if words[2] == "files" {
-                try self.init(person.drive, Array(base), rest)
+                try self.init(user.drive, Array(base), rest)
                 (self.isInTree, self.treeName) = (true, self.names.first)
                 return
             }
@@ -108,8 +108,8 @@ package struct DAVPath: Equatable {
     }
 
     /// The root of the tree that sync clients see.
-    static func treePrefix(of person: PersonName) -> String {
-        self.escaped(self.clientPrefix + ["files", person.text])
+    static func treePrefix(of user: UserName) -> String {
+        self.escaped(self.clientPrefix + ["files", user.text])
     }
 
     /// The names from the drive or the mount on.
@@ -137,7 +137,7 @@ package struct DAVPath: Equatable {
         return path
     }
 
-    /// A drive by its name, or an item that is shared with the person by its id, `ada:1k9x`.
+    /// A drive by its name, or an item that is shared with the user by its id, `ada:1k9x`.
     private static func start(_ word: String) -> DriveItem? {
         let parts = word.split(separator: ":", omittingEmptySubsequences: false)
         if parts.count == 1 { return BucketName(word).map { DriveItem(.root, in: $0) } }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -27,10 +27,10 @@ package struct DAVProblem: Error, Equatable {
         self.refusal = refusal
     }
 
-    init(_ fault: DriveFault) {
-        switch fault {
+    init(_ error: DriveError) {
+        switch error {
         case .refused(let refusal): self.init(refusal)
-        case .access(let fault): self.init(Refusal(of: fault))
+        case .access(let error): self.init(Refusal(of: error))
         }
     }
 
@@ -94,24 +94,24 @@ package struct DAVProblem: Error, Equatable {
 }
 
 /// Runs a call on drives, with its faults as problems.
-func solving<Value>(
-    _ call: () async throws(DriveFault) -> Value
+func mappingErrors<Value>(
+    _ call: () async throws(DriveError) -> Value
 ) async throws(DAVProblem) -> Value {
-    do throws(DriveFault) { return try await call() } catch { throw DAVProblem(error) }
+    do throws(DriveError) { return try await call() } catch { throw DAVProblem(error) }
 }
 
 /// Runs a call of the gateway, with its refusals as problems.
-func solving<Value>(
+func mappingErrors<Value>(
     _ call: () async throws(Refusal) -> Value
 ) async throws(DAVProblem) -> Value {
     do throws(Refusal) { return try await call() } catch { throw DAVProblem(error) }
 }
 
 /// Runs a call on the bytes of files, with its faults as problems.
-func solving<Value>(
-    _ call: () async throws(AccessFault) -> Value
+func mappingErrors<Value>(
+    _ call: () async throws(AccessError) -> Value
 ) async throws(DAVProblem) -> Value {
-    do throws(AccessFault) { return try await call() } catch {
+    do throws(AccessError) { return try await call() } catch {
         throw DAVProblem(Refusal(of: error))
     }
 }

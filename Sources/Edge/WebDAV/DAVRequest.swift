@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,17 +8,17 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// A request of a person, with what an operation needs to answer it.
+/// A request of a user, with what an operation needs to answer it.
 struct DAVRequest {
-    let exchange: DoorExchange
+    let exchange: APIExchange
     let drives: DriveAccess
     let locks: Locks
     let mounts: Mounts
     let sentFiles: SentFiles
     let seen: SeenItems
     let links: LinkAddresses
-    let people: PersonAuthenticator
-    let signedIn: SignedInPerson
+    let users: UserAuthenticator
+    let signedIn: SignedInUser
     /// Who asks drives for something.
     let subject: Subject
     /// For questions to drives.
@@ -28,9 +28,9 @@ struct DAVRequest {
     static let commitTimeout: Duration = .seconds(30)
 
     init(
-        _ exchange: DoorExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
+        _ exchange: APIExchange, _ drives: DriveAccess, _ locks: Locks, _ mounts: Mounts,
         _ sentFiles: SentFiles, _ seen: SeenItems, _ links: LinkAddresses,
-        _ people: PersonAuthenticator, _ signedIn: SignedInPerson
+        _ users: UserAuthenticator, _ signedIn: SignedInUser
     ) {
         self.exchange = exchange
         self.drives = DriveAccess(drives, lease: exchange.lease)
@@ -39,39 +39,39 @@ struct DAVRequest {
         self.sentFiles = sentFiles
         self.seen = seen
         self.links = links
-        self.people = people
+        self.users = users
         self.signedIn = signedIn
         self.deadline = exchange.deadline
         self.subject = signedIn.subject(at: exchange.request.remoteAddress.host)
     }
 
     var head: RequestHead { self.exchange.head }
-    var person: PersonName { self.signedIn.person.name }
+    var user: UserName { self.signedIn.user.name }
 
     /// Signs the program out.
     func endSession() async throws(DAVProblem) {
-        _ = try await solving { () throws(Refusal) in
-            try await self.people.end(
-                self.signedIn.session.token, of: self.person, deadline: self.deadline)
+        _ = try await mappingErrors { () throws(Refusal) in
+            try await self.users.end(
+                self.signedIn.session.token, of: self.user, deadline: self.deadline)
         }
     }
 
     // MARK: Finding
 
-    /// The place that the path of a URL names. It may be in another drive that is mounted in the person's own.
+    /// The place that the path of a URL names. It may be in another drive that is mounted in the user's own.
     func locate(_ path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
         let place = try await self.locate(inAnyLetters: path)
         if place.mount != nil {
-            try ClientHabits(self.head).checkMount(of: place, for: self.head.method)
+            try ClientQuirks(self.head).checkMount(of: place, for: self.head.method)
         }
         return place
     }
 
     /// The same, even if the path has the name of a mount in other letters.
     func locate(inAnyLetters path: ArraySlice<UInt8>) async throws(DAVProblem) -> DAVPath {
-        let path = try DAVPath(path, for: self.person)
+        let path = try DAVPath(path, for: self.user)
         guard path.isInTree, !path.names.isEmpty else { return path }
-        let mounts = try await solving { () throws(DriveFault) in
+        let mounts = try await mappingErrors { () throws(DriveError) in
             try await self.mounts.list(of: self.subject, deadline: self.deadline).items
         }
         let inside = path.entering(mounts)
@@ -84,20 +84,20 @@ struct DAVRequest {
     /// The place of a path that isn't encoded, as sync clients write it: `/folder/file`.
     func locate(inTree path: String) async throws(DAVProblem) -> DAVPath {
         let words = path.splitBytes(separator: "/").map(String.init)
-        let url = DAVPath.treePrefix(of: self.person) + DAVPath.escaped(words)
+        let url = DAVPath.treePrefix(of: self.user) + DAVPath.escaped(words)
         return try await self.locate(Array(url.utf8)[...])
     }
 
-    /// Of an item in a drive that the person sees.
+    /// Of an item in a drive that the user sees.
     func syncID(of item: Item, in drive: BucketName) -> SyncID {
-        SyncID(item.number, in: drive, isOwn: drive == self.person.drive)
+        SyncID(item.number, in: drive, isOwn: drive == self.user.drive)
     }
 
     /// Nil if there is no such item, or it was deleted.
     func find(
         _ path: ItemPath, in drive: BucketName, withBytes: Bool = false
     ) async throws(DAVProblem) -> FoundItem? {
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let found = try await self.drives.find(
                 path, in: drive, for: self.subject, withBytes: withBytes, deadline: self.deadline)
             return found.place.isPresent ? found : nil
@@ -112,7 +112,7 @@ struct DAVRequest {
     func change<Asked: Command>(
         _ command: Asked
     ) async throws(DAVProblem) -> LocatedItem where Asked.Outcome == DriveOutcome {
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await self.drives.change(command, deadline: self.deadline)
         }
     }
@@ -121,7 +121,7 @@ struct DAVRequest {
 
     /// Whether a file may take the place of another one (RFC 4918 §10.6); nil if the client doesn't say it.
     var overwrites: Bool? {
-        self.head.fields.text("overwrite").map { $0.uppercased() != "F" }
+        self.head.headers.text("overwrite").map { $0.uppercased() != "F" }
     }
 
     /// `Depth` (RFC 4918 §10.2).
@@ -132,7 +132,7 @@ struct DAVRequest {
     }
 
     func depth(else usual: Depth) throws(DAVProblem) -> Depth {
-        guard let text = self.head.fields.stated("depth") else { return usual }
+        guard let text = self.head.headers.stated("depth") else { return usual }
         guard let depth = Depth(rawValue: text.lowercased()) else {
             throw .malformed("Depth must be 0, 1 or infinity")
         }
@@ -149,14 +149,14 @@ struct DAVRequest {
         var bytes: [UInt8] = []
         while true {
             let next: [UInt8]
-            do throws(BodyFault) { next = try await body.next(upTo: 64 << 10) } catch {
+            do throws(BodyError) { next = try await body.next(upTo: 64 << 10) } catch {
                 throw DAVProblem(body.refusal ?? Refusal(of: error))
             }
             if next.isEmpty { break }
             bytes += next
         }
         guard !bytes.isEmpty else { return nil }
-        do throws(XMLElement.Fault) {
+        do throws(XMLElement.Failure) {
             return try XMLElement.read(bytes, elementLimit: Self.elementLimit)
         } catch {
             throw .malformed("The body is no well-formed XML document: \(error)")
@@ -166,12 +166,12 @@ struct DAVRequest {
     // MARK: The answer
 
     func respond(
-        _ status: Status, extend: (inout FieldBlock) -> Void = { _ in }, body: String = ""
+        _ status: Status, extend: (inout HeaderBlock) -> Void = { _ in }, body: String = ""
     ) async {
-        var fields = self.exchange.makeFields()
-        extend(&fields)
-        if !body.isEmpty { fields.addChecked("Content-Type", MultiStatus.contentType) }
-        await self.exchange.respond(status, fields, body: Array(body.utf8))
+        var headers = self.exchange.makeHeaders()
+        extend(&headers)
+        if !body.isEmpty { headers.addChecked("Content-Type", MultiStatus.contentType) }
+        await self.exchange.respond(status, headers, body: Array(body.utf8))
     }
 }
 
@@ -188,7 +188,7 @@ extension Item {
 
 extension LocatedItem {
     /// The numbers of the folders above the item, from the top down, and that of the item.
-    var lineage: [ItemNumber] {
+    var ancestors: [ItemNumber] {
         guard self.item.number != self.top else { return [self.top] }
         return [self.top] + self.folders.map(\.number) + [self.item.number]
     }

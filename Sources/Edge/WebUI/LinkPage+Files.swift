@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import Primitives
@@ -38,10 +38,10 @@ extension LinkPage {
     private static let documentLimitBytes: UInt64 = 200_000_000
 
     /// - Parameters:
-    ///   - hasPictures: false if each look at a file counts as a download.
+    ///   - hasThumbnails: false if each look at a file counts as a download.
     ///   - takesFiles: whether the page has a form to send files to the folder.
     func folder(
-        _ page: FolderPage, at address: String, hasPictures: Bool, takesFiles: Bool
+        _ page: FolderPage, at address: String, hasThumbnails: Bool, takesFiles: Bool
     ) -> [UInt8] {
         let children =
             page.children.filter(\.isFolder) + page.children.filter { !$0.isFolder }
@@ -49,7 +49,7 @@ extension LinkPage {
             let name = String(decoding: PercentCoding.encode(child.name.utf8), as: UTF8.self)
             let place = "\(address)/\(name)"
             return """
-                <li>\(Self.picture(of: child, at: hasPictures ? place : nil))\
+                <li>\(Self.thumbnail(of: child, at: hasThumbnails ? place : nil))\
                 <a href="\(place)">\(Self.visible(child.name.description))</a>\
                 \(Self.date(child.modified))<span>\(Self.size(child.bytes))</span></li>
                 """
@@ -111,9 +111,9 @@ extension LinkPage {
     }
 
     /// - Parameter address: nil: the icon alone.
-    private static func picture(of item: Item, at address: String?) -> String {
+    private static func thumbnail(of item: Item, at address: String?) -> String {
         let icon = self.icon(FileKind(of: item).icon)
-        guard let address, item.mayHavePicture, item.bytes > 0 else {
+        guard let address, item.mayHaveThumbnail, item.bytes > 0 else {
             return "<span class=\"picture\">\(icon)</span>"
         }
         // The tag is another one after each change, so browsers may keep the picture.

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Primitives
 
 /// The page behind a link. It is plain HTML with the styles and icons of the main page, and works without scripts.
@@ -33,7 +33,7 @@ struct LinkPage {
         return escaped
     }
 
-    /// A name that nobody could see or click gets a mark, as on the page for people with an account.
+    /// A name that nobody could see or click gets a mark, as on the page for users with an account.
     static func visible(_ name: String) -> String {
         InvisibleText.matches(name) ? "␣" : self.escape(name)
     }
@@ -118,7 +118,7 @@ struct LinkPage {
             \(Self.icon("holdfast"))
             <h1>Holdfast</h1>
             <form method="post">
-            <p>This link needs a password. The person who sent the link knows it.</p>
+            <p>This link needs a password. The user who sent the link knows it.</p>
             <label>Password <input name="password" type="password" required autofocus></label>
             <p class="problem" role="alert">\(isWrong ? "The password is wrong." : "")</p>
             <button class="button primary">Open</button>

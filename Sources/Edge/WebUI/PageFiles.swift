@@ -1,6 +1,6 @@
 import CPage
 import Cryptography
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives

@@ -7,7 +7,7 @@ import Telemetry
 /// Keeps who can be called, and whose certificates are refused, by the nodes' records in group 0.
 struct AddressBook: Sendable {
     let node: NodeID
-    let switchboard: Switchboard
+    let switchboard: PeerConnections
     let known: KnownNodes
     let identityDirectory: String
     let environment: any Environment
@@ -47,8 +47,8 @@ struct AddressBook: Sendable {
             self.known, self.identityDirectory, self.environment.files
         )
         while true {
-            do throws(FileFault) {
-                return try await self.environment.blocking(.disk) { () throws(FileFault) in
+            do throws(FileError) {
+                return try await self.environment.blocking(.disk) { () throws(FileError) in
                     try known.write(into: directory, files)
                 }
             } catch {

@@ -31,7 +31,7 @@ final class AdminPort: HTTPResponder {
     }
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
-        do throws(HTTPExchangeFault) {
+        do throws(HTTPExchangeError) {
             guard request.head.method == .get || request.head.method == .head else {
                 return try await exchange.respond(OutgoingResponse(.methodNotAllowed))
             }
@@ -56,11 +56,11 @@ final class AdminPort: HTTPResponder {
 
     private static func answer(
         _ exchange: HTTPExchange, _ type: String, _ text: String, status: Status = .ok
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         var response = OutgoingResponse(status)
-        do throws(FieldFault) {
-            try response.fields.add("Content-Type", type)
-            try response.fields.add("Cache-Control", "no-store")
+        do throws(HeaderError) {
+            try response.headers.add("Content-Type", type)
+            try response.headers.add("Cache-Control", "no-store")
         } catch { brokenInvariant("constant fields are well formed: \(error)") }
         try await exchange.respond(response, body: Array(text.utf8))
     }

@@ -4,7 +4,7 @@ import Cryptography
 import IORuntime
 import Primitives
 
-/// Keys that come and go while the cluster runs: those that people sign requests with, and those that
+/// Keys that come and go while the cluster runs: those that users sign requests with, and those that
 /// sign links.
 extension ClusterOperator {
     package struct Keys: Equatable, Sendable {
@@ -13,10 +13,10 @@ extension ClusterOperator {
         package let linkKeys: [LinkKey]
     }
 
-    package func keys() async throws(OperatorFault) -> Keys {
-        try await self.ask { () async throws(ClusterFault) in
+    package func keys() async throws(OperatorError) -> Keys {
+        try await self.ask { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
-            let users = try await self.cluster.people(deadline: self.deadline)
+            let users = try await self.cluster.users(deadline: self.deadline)
             let owners = Dictionary(users.map { ($0.name.owner, $0) }) { first, _ in first }
             return Keys(
                 accessKeys: try await self.cluster.accessKeys(deadline: self.deadline)
@@ -31,7 +31,7 @@ extension ClusterOperator {
     /// this once.
     package func createAccessKey(
         for owner: OwnerID
-    ) async throws(OperatorFault) -> (id: AccessKeyID, secret: String) {
+    ) async throws(OperatorError) -> (id: AccessKeyID, secret: String) {
         let name =
             AccessKeyID.operatorPrefix + Hex.encode(self.environment.randomBytes(8)).uppercased()
         guard let id = AccessKeyID(name) else { brokenInvariant("\(name) names an access key") }
@@ -42,11 +42,11 @@ extension ClusterOperator {
     /// Makes an access key with this identity. Returns its secret.
     func createAccessKey(
         _ id: AccessKeyID, for owner: OwnerID
-    ) async throws(OperatorFault) -> String {
-        let epoch = try await self.ask { () async throws(ClusterFault) in
-            try await self.cluster.person(owner, deadline: self.deadline)?.keyEpoch ?? 0
+    ) async throws(OperatorError) -> String {
+        let epoch = try await self.ask { () async throws(ClusterError) in
+            try await self.cluster.user(owner, deadline: self.deadline)?.keyEpoch ?? 0
         }
-        let made = try await self.enter(.accessKey(id)) { made async throws(OperatorFault) in
+        let made = try await self.enter(.accessKey(id)) { made async throws(OperatorError) in
             let key = AccessKey(
                 id: id, owner: owner, state: .active, wrappedSecret: made.wrapped, epoch: epoch)
             return KeyEntry(try await self.decide(CreateAccessKey(key)))
@@ -57,7 +57,7 @@ extension ClusterOperator {
     /// Lets a key open nothing for a while, or lets it again.
     package func set(
         _ state: AccessKeyState, of id: AccessKeyID
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         switch try await self.decide(SetAccessKeyState(id: id, state: state)) {
         case .accessKeyStateSet: return
         case .noSuchAccessKey: throw .refused("there is no access key \(id)")
@@ -67,7 +67,7 @@ extension ClusterOperator {
     // MARK: - Keys of links
 
     /// Makes the key pair that signs links from now on. Older ones go on being honoured.
-    package func rotateLinkKey() async throws(OperatorFault) -> LinkKey {
+    package func rotateLinkKey() async throws(OperatorError) -> LinkKey {
         let keys = try await self.keys().linkKeys
         let greatest = keys.compactMap { UInt32($0.id) }.max() ?? 0
         let id = String(greatest + 1)
@@ -76,7 +76,7 @@ extension ClusterOperator {
                 id: id, algorithm: .ed25519, publicKey: made.told, wrappedPrivateKey: made.wrapped)
         }
         return key(
-            try await self.enter(.linkKey(id: id)) { made async throws(OperatorFault) in
+            try await self.enter(.linkKey(id: id)) { made async throws(OperatorError) in
                 KeyEntry(try await self.decide(AddLinkKey(key(made))))
             })
     }
@@ -86,7 +86,7 @@ extension ClusterOperator {
     /// - Parameter id: what signers call the key pair; nil: one is thought of.
     package func addSigner(
         _ publicKey: SignerPublicKey, id: String?, grant: LinkKeyGrant
-    ) async throws(OperatorFault) -> LinkKey {
+    ) async throws(OperatorError) -> LinkKey {
         let id = id ?? "K" + Hex.encode(self.environment.randomBytes(7)).uppercased()
         guard Self.isSignerID(id) else {
             throw .refused(
@@ -130,7 +130,7 @@ extension ClusterOperator {
     }
 
     /// Takes a key away for ever, by the identity that `keys` tells.
-    package func revokeKey(_ id: String) async throws(OperatorFault) -> Revoked {
+    package func revokeKey(_ id: String) async throws(OperatorError) -> Revoked {
         let keys = try await self.keys()
         if let key = keys.linkKeys.first(where: { $0.id == id }) {
             let own = keys.linkKeys.filter { $0.grant == nil }
@@ -153,10 +153,10 @@ extension ClusterOperator {
 
     private func enter(
         _ credential: NewCredential,
-        _ add: (MadeCredential) async throws(OperatorFault) -> KeyEntry
-    ) async throws(OperatorFault) -> MadeCredential {
+        _ add: (MadeCredential) async throws(OperatorError) -> KeyEntry
+    ) async throws(OperatorError) -> MadeCredential {
         for _ in 0..<Self.wrappingAttempts {
-            let made = try await self.ask { () async throws(ClusterFault) in
+            let made = try await self.ask { () async throws(ClusterError) in
                 try await self.cluster.make(credential, deadline: self.deadline)
             }
             switch try await add(made) {
@@ -203,9 +203,9 @@ extension ClusterOperator {
     /// Has a command decided that may be repeated.
     func decide<Asked: Command>(
         _ command: Asked
-    ) async throws(OperatorFault) -> Asked.Outcome {
+    ) async throws(OperatorError) -> Asked.Outcome {
         let deadline = self.deadline
-        return try await self.ask { () async throws(ClusterFault) in
+        return try await self.ask { () async throws(ClusterError) in
             try await self.cluster.submitWithoutSession(command, deadline: deadline)
         }
     }

@@ -11,7 +11,7 @@ extension ClusterOperator {
     // MARK: Looking
 
     /// The layout in force, store by store, and how far its chunks have come to where it wants them.
-    package func layout() async throws(OperatorFault) -> [String] {
+    package func layout() async throws(OperatorError) -> [String] {
         let layout = try await self.currentLayout()
         let copies = Dictionary(
             uniqueKeysWithValues: layout.copies.map { ($0.node, $0.partitionCount) })
@@ -35,7 +35,7 @@ extension ClusterOperator {
 
     /// The layout that the nodes of today would have, and what it takes to get there; nil where it is
     /// the one in force.
-    package func plannedLayout() async throws(OperatorFault) -> (next: Layout, lines: [String])? {
+    package func plannedLayout() async throws(OperatorError) -> (next: Layout, lines: [String])? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
         var stores: [NodeID: StoreStatus] = [:]
@@ -49,7 +49,7 @@ extension ClusterOperator {
         else { return nil }
         let next: Layout
         let change: LayoutChange
-        do throws(LayoutFault) {
+        do throws(LayoutError) {
             next = try LayoutPlan.layout(after: layout, for: nodes)
             change = try LayoutChange(from: layout, to: next)
         } catch { throw .refused("these nodes make no layout: \(error)") }
@@ -66,8 +66,8 @@ extension ClusterOperator {
         return (next, lines)
     }
 
-    private func currentLayout() async throws(OperatorFault) -> Layout {
-        try await self.ask { () async throws(ClusterFault) in
+    private func currentLayout() async throws(OperatorError) -> Layout {
+        try await self.ask { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
         guard let layout = self.cluster.layout else { throw .cluster("group 0 has no layout yet") }
@@ -94,7 +94,7 @@ extension ClusterOperator {
     /// - Parameter progress: told what is left, whenever it is something else.
     package func apply(
         _ next: Layout, by end: Instant, progress: (String) -> Void
-    ) async throws(OperatorFault) -> Bool {
+    ) async throws(OperatorError) -> Bool {
         let before = try await self.currentLayout()
         let result = try await self.proposeToSystem(
             SetLayout(expected: before.version, layout: next))
@@ -114,7 +114,7 @@ extension ClusterOperator {
     }
 
     /// Why chunks need a node that is to go, in words that follow its name; nil where none does.
-    func copiesNeeded(of node: NodeID) async throws(OperatorFault) -> String? {
+    func copiesNeeded(of node: NodeID) async throws(OperatorError) -> String? {
         let layout = try await self.currentLayout()
         let records = self.cluster.nodes
         // Nobody else could hold what it has: whoever drains it all the same was told so.
@@ -137,7 +137,7 @@ extension ClusterOperator {
         return count == 0 ? nil : "no copy is known of \(count) \(count == 1 ? "chunk" : "chunks")"
     }
 
-    private func ledgers() async throws(OperatorFault) -> [RepairLedger] {
+    private func ledgers() async throws(OperatorError) -> [RepairLedger] {
         var ledgers: [RepairLedger] = []
         for group in self.cluster.dataGroups {
             ledgers.append(try await self.read(RepairLedgerQuery(), in: group).ledger)

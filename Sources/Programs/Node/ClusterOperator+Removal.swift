@@ -13,11 +13,11 @@ extension ClusterOperator {
     /// - Parameters:
     ///   - isLost: Whether the node will never come back. It may then still vote and hold chunks.
     ///   - acceptedLoss: The exact number of chunks that the operator agrees to lose.
-    /// - Throws: `OperatorFault.refused` if the node is still needed, if a node that is said to be
+    /// - Throws: `OperatorError.refused` if the node is still needed, if a node that is said to be
     ///   lost responds, or if it holds the last copy of any other number of chunks.
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         guard let standing = try await self.standings().first(where: { $0.record.id == node })
         else { throw .noSuchNode(node) }
         if standing.record.isRemoved { return }
@@ -41,7 +41,7 @@ extension ClusterOperator {
         try await self.set(.removed, of: standing.record)
     }
 
-    private func checkIsDrained(_ standing: NodeStanding) async throws(OperatorFault) {
+    private func checkIsDrained(_ standing: NodeStanding) async throws(OperatorError) {
         let node = standing.record.id
         let groups = (standing.votesIn + standing.learnsIn).map(\.description)
         let need =
@@ -56,7 +56,7 @@ extension ClusterOperator {
     }
 
     /// Counts the chunks in use whose other holders have all been removed.
-    private func countLastCopies(on node: NodeID) async throws(OperatorFault) -> Int {
+    private func countLastCopies(on node: NodeID) async throws(OperatorError) -> Int {
         let gone = self.removedNodes.union([node])
         var count = 0
         for group in self.cluster.dataGroups {
@@ -77,8 +77,8 @@ extension ClusterOperator {
     }
 
     /// Runs a linearizable query that always has an answer.
-    func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorFault) -> Q.Answer {
-        let result = try await self.ask { () async throws(ClusterFault) in
+    func read<Q: Query>(_ query: Q, in group: GroupID) async throws(OperatorError) -> Q.Answer {
+        let result = try await self.ask { () async throws(ClusterError) in
             try await self.cluster.query(
                 query, in: group, freshness: .linearizable, deadline: self.deadline)
         }

@@ -6,7 +6,7 @@ import Primitives
 /// Where the slots are, and how they come to another group.
 extension ClusterOperator {
     /// A line for each run of slots, and one for each move that is under way.
-    package func slots() async throws(OperatorFault) -> [String] {
+    package func slots() async throws(OperatorError) -> [String] {
         let table = try await self.groupTable()
         let runs = table.slots.map { run in
             "\(run.slots.first)-\(run.slots.last)  group \(run.group)"
@@ -21,7 +21,7 @@ extension ClusterOperator {
     package func moveSlots(
         from first: Slot, through last: Slot, to group: GroupID, by end: Instant,
         progress: (String) -> Void
-    ) async throws(OperatorFault) -> Bool {
+    ) async throws(OperatorError) -> Bool {
         let slots = SlotRange(first: first, last: last)
         let asked: [SlotMove]
         switch try await self.proposeToSystem(MoveSlots(slots: slots, to: group)) {
@@ -48,8 +48,8 @@ extension ClusterOperator {
         }
     }
 
-    private func groupTable() async throws(OperatorFault) -> GroupTable {
-        let answer = try await self.ask { () async throws(ClusterFault) in
+    private func groupTable() async throws(OperatorError) -> GroupTable {
+        let answer = try await self.ask { () async throws(ClusterError) in
             try await self.cluster.query(
                 GroupTableQuery(), in: .system, freshness: .linearizable, deadline: self.deadline)
         }

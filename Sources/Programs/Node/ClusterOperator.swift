@@ -29,7 +29,7 @@ package struct ClusterOperator: Sendable {
         in environment: any Environment
     ) {
         let loop = environment.loops[0]
-        let switchboard = Switchboard(
+        let switchboard = PeerConnections(
             environment: environment, loop: loop,
             identity: PeerIdentityCard(
                 node: OperatorIdentity.node, cluster: configuration.cluster, security: security),
@@ -53,8 +53,8 @@ package struct ClusterOperator: Sendable {
     /// A process that asks by TLS, as peers do.
     package init(
         _ identity: OperatorIdentity, in environment: any Environment
-    ) throws(OperatorFault) {
-        do throws(CertificateFault) {
+    ) throws(OperatorError) {
+        do throws(CertificateError) {
             self.init(
                 identity.configuration,
                 security: try TLSChannelSecurity.peers(
@@ -89,7 +89,7 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    package func standings() async throws(OperatorFault) -> [NodeStanding] {
+    package func standings() async throws(OperatorError) -> [NodeStanding] {
         let nodes = try await self.nodes()
         var members: [(GroupID, Configuration)] = []
         for group in self.cluster.groupTable?.groups ?? [] {
@@ -105,8 +105,8 @@ package struct ClusterOperator: Sendable {
         }
     }
 
-    func nodes() async throws(OperatorFault) -> [NodeRecord] {
-        try await self.ask { () async throws(ClusterFault) in
+    func nodes() async throws(OperatorError) -> [NodeRecord] {
+        try await self.ask { () async throws(ClusterError) in
             try await self.cluster.refreshTables(by: self.deadline)
         }
         guard !self.cluster.nodes.isEmpty else { throw .cluster("group 0 knows no nodes yet") }
@@ -119,15 +119,15 @@ package struct ClusterOperator: Sendable {
     }
 
     /// The group's configuration, by its leader's word.
-    private func members(of group: GroupID) async throws(OperatorFault) -> Configuration {
-        let answer = try await self.ask { () async throws(ClusterFault) in
+    private func members(of group: GroupID) async throws(OperatorError) -> Configuration {
+        let answer = try await self.ask { () async throws(ClusterError) in
             try await self.cluster.query(
                 ConfigurationQuery(), in: group, freshness: .linearizable, deadline: self.deadline)
         }
         guard let bytes = answer.found else {
             return Configuration(voters: self.firstVoters)
         }
-        do throws(FormatFault) { return try Configuration(decoding: bytes) } catch {
+        do throws(FormatError) { return try Configuration(decoding: bytes) } catch {
             throw .cluster("the members of group \(group) cannot be read: \(error)")
         }
     }
@@ -141,7 +141,7 @@ package struct ClusterOperator: Sendable {
     /// number and the nodes that there are.
     package func allocate(
         _ plan: (NodeID, [NodeRecord]) -> NodeRecord
-    ) async throws(OperatorFault) -> NodeRecord {
+    ) async throws(OperatorError) -> NodeRecord {
         for _ in 0..<Self.allocationAttempts {
             let nodes = try await self.nodes()
             let last = nodes.map(\.id.rawValue).max() ?? 0
@@ -155,7 +155,7 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Registers a node and makes its identity, which the caller writes.
-    package func add(_ joining: JoiningNode) async throws(OperatorFault) -> NodeIdentity {
+    package func add(_ joining: JoiningNode) async throws(OperatorError) -> NodeIdentity {
         let record = try await self.allocate { joining.record($0, among: $1) }
         let groups = self.cluster.groupTable?.groups ?? []
         return try joining.identity(
@@ -173,7 +173,7 @@ package struct ClusterOperator: Sendable {
     ///   chunks; then its chunks stay.
     package func beginDrain(
         of node: NodeID, mayLeaveTwo: Bool = false
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let nodes = try await self.nodes()
         let record = try Self.find(node, in: nodes)
         guard record.descriptor.state != .draining else { return }
@@ -208,7 +208,7 @@ package struct ClusterOperator: Sendable {
     }
 
     /// Takes a drain back: the node votes again wherever a group has fewer voters than it should.
-    package func undrain(_ node: NodeID) async throws(OperatorFault) {
+    package func undrain(_ node: NodeID) async throws(OperatorError) {
         let record = try Self.find(node, in: try await self.nodes())
         guard record.descriptor.state != .active else { return }
         try await self.set(.active, of: record)
@@ -220,7 +220,7 @@ package struct ClusterOperator: Sendable {
     /// - Parameter progress: told what is left, whenever it is something else.
     package func awaitDrain(
         of node: NodeID, by end: Instant, progress: (String) -> Void
-    ) async throws(OperatorFault) -> Bool {
+    ) async throws(OperatorError) -> Bool {
         var told = ""
         while true {
             let standing = try await self.standings().first { $0.record.id == node }
@@ -243,7 +243,7 @@ package struct ClusterOperator: Sendable {
 
     private static func find(
         _ node: NodeID, in nodes: [NodeRecord]
-    ) throws(OperatorFault) -> NodeRecord {
+    ) throws(OperatorError) -> NodeRecord {
         guard let record = nodes.first(where: { $0.id == node }) else { throw .noSuchNode(node) }
         guard !record.isRemoved else {
             throw .refused("node \(node) was removed; its number is never used again")
@@ -251,7 +251,7 @@ package struct ClusterOperator: Sendable {
         return record
     }
 
-    func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorFault) {
+    func set(_ state: NodeState, of record: NodeRecord) async throws(OperatorError) {
         let result = try await self.register(record.with(state))
         guard result == .nodeRegistered else {
             throw .refused("group 0 does not change node \(record.id): \(result)")
@@ -260,15 +260,15 @@ package struct ClusterOperator: Sendable {
 
     private func register(
         _ record: NodeRecord
-    ) async throws(OperatorFault) -> RegisterNode.Outcome {
+    ) async throws(OperatorError) -> RegisterNode.Outcome {
         try await self.proposeToSystem(RegisterNode(record))
     }
 
     /// Has group 0 decide a command.
     func proposeToSystem<Asked: Command>(
         _ command: Asked
-    ) async throws(OperatorFault) -> Asked.Outcome {
-        let result = try await self.ask { () async throws(ClusterFault) in
+    ) async throws(OperatorError) -> Asked.Outcome {
+        let result = try await self.ask { () async throws(ClusterError) in
             try await self.cluster.propose(command, in: .system, deadline: self.deadline)
         }
         switch result {
@@ -278,9 +278,9 @@ package struct ClusterOperator: Sendable {
     }
 
     func ask<Value>(
-        _ work: () async throws(ClusterFault) -> Value
-    ) async throws(OperatorFault) -> Value {
-        do throws(ClusterFault) { return try await work() } catch { throw .cluster("\(error)") }
+        _ work: () async throws(ClusterError) -> Value
+    ) async throws(OperatorError) -> Value {
+        do throws(ClusterError) { return try await work() } catch { throw .cluster("\(error)") }
     }
 }
 

@@ -31,10 +31,10 @@ package struct DataDirectory: Sendable {
     ///
     /// The markers in the data come before `begun` in the identity, which names the parts that have
     /// theirs: after a crash between the two the next start finds data that is ours and goes on.
-    package func claim(_ files: any FileSystem) throws(NodeFault) {
+    package func claim(_ files: any FileSystem) throws(NodeError) {
         let found: String?
         let begun: String?
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.makeDirectoryDurably(self.directory)
             found = try self.text(of: self.markerPath, files)
             begun = try self.text(of: self.begunPath, files)
@@ -45,13 +45,13 @@ package struct DataDirectory: Sendable {
         }
         if found == nil, begun != nil { throw .dataGone(directory: self.directory) }
         let known = (begun ?? "").split(separator: "\n").map(String.init)
-        do throws(FileFault) {
+        do throws(FileError) {
             if found == nil { try files.replace(self.markerPath, with: Array(self.marker.utf8)) }
         } catch { throw .file("\(error)") }
         for part in self.parts { try self.claim(part, isKnown: known.contains(part), files) }
         let named = known + self.parts.filter { !known.contains($0) }
         guard begun == nil || named != known else { return }
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.replace(self.begunPath, with: Array(named.joined(separator: "\n").utf8))
         } catch { throw .file("\(error)") }
     }
@@ -59,10 +59,10 @@ package struct DataDirectory: Sendable {
     /// The same for one part of the data.
     private func claim(
         _ part: String, isKnown: Bool, _ files: any FileSystem
-    ) throws(NodeFault) {
+    ) throws(NodeError) {
         let directory = self.directory + "/" + part
         let found: String?
-        do throws(FileFault) { found = try self.text(of: directory + "/node", files) } catch {
+        do throws(FileError) { found = try self.text(of: directory + "/node", files) } catch {
             throw .file("\(error)")
         }
         if let found, found != self.marker {
@@ -70,7 +70,7 @@ package struct DataDirectory: Sendable {
         }
         if found == nil, isKnown { throw .dataGone(directory: directory) }
         guard found == nil else { return }
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.makeDirectoryDurably(directory)
             try files.replace(directory + "/node", with: Array(self.marker.utf8))
         } catch { throw .file("\(error)") }
@@ -79,7 +79,7 @@ package struct DataDirectory: Sendable {
     /// Nil when nothing is there.
     func text(
         of path: String, _ files: any FileSystem
-    ) throws(FileFault) -> String? {
+    ) throws(FileError) -> String? {
         guard try files.status(path) != nil else { return nil }
         return String(decoding: try files.contents(of: path), as: UTF8.self)
     }

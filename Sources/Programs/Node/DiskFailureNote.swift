@@ -29,8 +29,8 @@ package struct DiskFailureNote: Equatable, Sendable {
     package var lastTaken: Timestamp?
     package var reason: String
 
-    /// A failure this soon after one that was taken is left to a person.
-    package static let leastPeace = Duration.seconds(3600)
+    /// A failure this soon after one that was taken is left to a user.
+    package static let minPeace = Duration.seconds(3600)
 
     package init(_ state: State, lastTaken: Timestamp? = nil, reason: String) {
         self.state = state
@@ -61,7 +61,7 @@ package struct DiskFailureNote: Equatable, Sendable {
     package func mayBeTaken(at now: Timestamp) -> Bool {
         guard let last = self.lastTaken else { return true }
         return now.milliseconds - last.milliseconds
-            >= Self.leastPeace.components.seconds * 1000
+            >= Self.minPeace.components.seconds * 1000
     }
 }
 
@@ -70,7 +70,7 @@ extension DataDirectory {
         self.identityDirectory + "/" + NodeIdentity.File.damaged
     }
 
-    private func failureNote(_ files: any FileSystem) throws(FileFault) -> DiskFailureNote? {
+    private func failureNote(_ files: any FileSystem) throws(FileError) -> DiskFailureNote? {
         guard let text = try self.text(of: self.failurePath, files) else { return nil }
         return DiskFailureNote(text: text)
     }
@@ -80,9 +80,9 @@ extension DataDirectory {
     /// - Throws: `.diskFailing` when it came too soon after another, `.damaged` when it is final.
     package func failureToTake(
         at now: Timestamp, _ files: any FileSystem
-    ) throws(NodeFault) -> DiskFailureNote? {
+    ) throws(NodeError) -> DiskFailureNote? {
         let note: DiskFailureNote?
-        do throws(FileFault) { note = try self.failureNote(files) } catch {
+        do throws(FileError) { note = try self.failureNote(files) } catch {
             throw .file("\(error)")
         }
         guard let note, note.state != .taken else { return nil }
@@ -99,9 +99,9 @@ extension DataDirectory {
     /// Everything is proven and durable: the failure is in the past. Blocking.
     package func tookFailure(
         _ note: DiskFailureNote, at now: Timestamp, _ files: any FileSystem
-    ) throws(NodeFault) {
+    ) throws(NodeError) {
         let taken = DiskFailureNote(.taken, lastTaken: now, reason: note.reason)
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.replace(self.failurePath, with: Array(taken.text.utf8))
         } catch { throw .file("\(error)") }
     }
@@ -110,7 +110,7 @@ extension DataDirectory {
     /// ends whether or not it can be written. A disk that was full has failed nobody.
     package func noteEnd(_ status: Int32, _ reason: String, _ files: any FileSystem) {
         guard status != MetaSettings.diskFullStatus else { return }
-        do throws(FileFault) {
+        do throws(FileError) {
             let lastTaken = try self.failureNote(files)?.lastTaken
             let state: DiskFailureNote.State =
                 status == MetaSettings.forgottenStatus ? .final : .open

@@ -32,12 +32,12 @@ package struct JoiningNode: Sendable {
     package init(
         _ identity: OperatorIdentity, clusterDirectory: String, wish: Wish,
         _ files: any FileSystem
-    ) throws(OperatorFault) {
+    ) throws(OperatorError) {
         self.directory = clusterDirectory
         self.identity = identity
         self.wish = wish
         let directories = try OperatorIdentity.identityDirectories(in: clusterDirectory, files)
-        do throws(MasterKeyFilesFault) {
+        do throws(MasterKeyFilesError) {
             let held = try MasterKeyFiles(identityDirectories: directories, files)
             guard let ring = MasterKeyRing(held.keys) else { throw .tooManyKeys }
             self.masterKeys = ring
@@ -80,7 +80,7 @@ package struct JoiningNode: Sendable {
     package func identity(
         of record: NodeRecord, among nodes: [NodeRecord], voters: [NodeID], groups: [GroupID],
         now: Timestamp
-    ) throws(OperatorFault) -> NodeIdentity {
+    ) throws(OperatorError) -> NodeIdentity {
         let plan = self.plan(record.id, zone: record.descriptor.zone)
         let known = (nodes + [record]).filter { !$0.isRemoved }.compactMap { record in
             SocketAddress(record.address).map { (record.id, $0) }
@@ -91,13 +91,13 @@ package struct JoiningNode: Sendable {
             roles: record.roles, peer: plan.peer, edge: plan.edge, https: plan.https,
             admin: plan.admin, peers: peers, voters: voters.filter { peers[$0] != nil },
             groups: groups)
-        do throws(CertificateFault) {
+        do throws(CertificateError) {
             let authority = try CertificateAuthority(self.identity.authority)
             return NodeIdentity(
                 configuration: configuration,
                 authority: self.identity.authority.certificatePEM,
                 node: try authority.issue(node: plan.node, names: [plan.peer.host], now: now),
-                door: try authority.issueDoor(names: NewCluster.doorNames(plan), now: now),
+                door: try authority.issueServer(names: NewCluster.serverNames(plan), now: now),
                 masterKeys: self.masterKeys, bootstrap: nil)
         } catch { throw .certificate(error) }
     }

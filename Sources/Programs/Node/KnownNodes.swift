@@ -87,10 +87,10 @@ package final class KnownNodes: Sendable {
     /// Takes over what an earlier process of this node had heard. Blocking.
     package func read(
         from identityDirectory: String, _ files: any FileSystem
-    ) throws(NodeFault) {
+    ) throws(NodeError) {
         let path = Self.path(identityDirectory)
         let bytes: [UInt8]
-        do throws(FileFault) {
+        do throws(FileError) {
             guard try files.status(path) != nil else { return }
             bytes = try files.contents(of: path)
         } catch { throw .file("\(error)") }
@@ -118,8 +118,8 @@ package final class KnownNodes: Sendable {
     /// Makes what is known durable. Blocking.
     package func write(
         into identityDirectory: String, _ files: any FileSystem
-    ) throws(FileFault) {
-        try self.writing.withLock { _ throws(FileFault) in
+    ) throws(FileError) {
+        try self.writing.withLock { _ throws(FileError) in
             let (addresses, removed) = self.state.withLock { ($0.addresses, $0.removed) }
             let text =
                 addresses.sorted { $0.key < $1.key }.map { "\($0.key.rawValue) \($0.value)\n" }

@@ -15,20 +15,20 @@ package struct MasterKeyFiles: Sendable {
     /// Reads the files below identity directories; nodes without the meta role have none. Blocking.
     package init(
         identityDirectories: [String], _ files: any FileSystem
-    ) throws(MasterKeyFilesFault) {
+    ) throws(MasterKeyFilesError) {
         var held: [Held] = []
         for directory in identityDirectories {
             let path = directory + "/" + NodeIdentity.File.masterKeys
             let isIdentity: Bool
             var bytes: [UInt8]?
-            do throws(FileFault) {
+            do throws(FileError) {
                 let configuration = directory + "/" + NodeIdentity.File.configuration
                 isIdentity = try files.status(configuration) != nil
                 if try files.status(path) != nil { bytes = try files.contents(of: path) }
             } catch { throw .file("\(error)") }
             guard isIdentity else { throw .noIdentity(directory) }
             guard let bytes else { continue }
-            do throws(MasterKeyRing.Fault) {
+            do throws(MasterKeyRing.Failure) {
                 let ring = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
                 held.append(Held(path: path, ring: ring))
             } catch { throw .unreadable(path, error) }
@@ -67,7 +67,7 @@ package struct MasterKeyFiles: Sendable {
     /// Adds a new key to every file, or makes the files the same where they are not. Blocking.
     package mutating func rotate(
         randomness: (Int) -> [UInt8], _ files: any FileSystem
-    ) throws(MasterKeyFilesFault) -> Rotation {
+    ) throws(MasterKeyFilesError) -> Rotation {
         guard self.areEqual else {
             guard let ring = MasterKeyRing(self.keys) else { throw .tooManyKeys }
             try self.write(ring, files)
@@ -86,7 +86,7 @@ package struct MasterKeyFiles: Sendable {
     /// Blocking.
     package mutating func drop(
         _ id: MasterKeyID, _ files: any FileSystem
-    ) throws(MasterKeyFilesFault) {
+    ) throws(MasterKeyFilesError) {
         guard self.keys.contains(where: { $0.id == id }) else { throw .unknownKey(id) }
         for place in self.held.indices where self.held[place].ring[id] != nil {
             guard let rest = self.held[place].ring.dropping(id) else {
@@ -98,7 +98,7 @@ package struct MasterKeyFiles: Sendable {
 
     private mutating func write(
         _ ring: MasterKeyRing, _ files: any FileSystem
-    ) throws(MasterKeyFilesFault) {
+    ) throws(MasterKeyFilesError) {
         for place in self.held.indices where self.held[place].ring.ids != ring.ids {
             try self.replace(place, ring, files)
         }
@@ -106,8 +106,8 @@ package struct MasterKeyFiles: Sendable {
 
     private mutating func replace(
         _ place: Int, _ ring: MasterKeyRing, _ files: any FileSystem
-    ) throws(MasterKeyFilesFault) {
-        do throws(FileFault) {
+    ) throws(MasterKeyFilesError) {
+        do throws(FileError) {
             try files.replace(self.held[place].path, with: Array(ring.text.utf8))
         } catch { throw .file("\(error)") }
         self.held[place].ring = ring
@@ -115,9 +115,9 @@ package struct MasterKeyFiles: Sendable {
 }
 
 /// Why the files of master keys were not changed, or not all of them.
-package enum MasterKeyFilesFault: Error, Equatable, Sendable, CustomStringConvertible {
+package enum MasterKeyFilesError: Error, Equatable, Sendable, CustomStringConvertible {
     case noIdentity(String)
-    case unreadable(String, MasterKeyRing.Fault)
+    case unreadable(String, MasterKeyRing.Failure)
     /// None of the identities is a meta node's.
     case noKeys
     case tooManyKeys
@@ -128,10 +128,10 @@ package enum MasterKeyFilesFault: Error, Equatable, Sendable, CustomStringConver
     package var description: String {
         switch self {
         case .noIdentity(let directory): "\(directory) is no identity directory"
-        case .unreadable(let path, let fault): "\(path): \(fault)"
+        case .unreadable(let path, let error): "\(path): \(error)"
         case .noKeys: "none of these nodes has the meta role, so none holds master keys"
         case .tooManyKeys:
-            "a ring holds at most \(MasterKeyRing.mostKeys) keys: drop those that are retired first"
+            "a ring holds at most \(MasterKeyRing.maxKeys) keys: drop those that are retired first"
         case .unknownKey(let id): "no key \(id) is held here"
         case .onlyKey(let path): "\(path) holds no other key"
         case .file(let reason): reason

@@ -40,8 +40,8 @@ struct MasterKeyWatch {
     /// changes nothing.
     func look() async {
         let (path, files) = (self.path, self.environment.files)
-        let read = await self.environment.blocking(.disk) { () -> Result<[UInt8]?, FileFault> in
-            do throws(FileFault) {
+        let read = await self.environment.blocking(.disk) { () -> Result<[UInt8]?, FileError> in
+            do throws(FileError) {
                 guard try files.status(path) != nil else { return .success(nil) }
                 return .success(try files.contents(of: path))
             } catch { return .failure(error) }
@@ -49,7 +49,7 @@ struct MasterKeyWatch {
         switch read {
         case .success(nil): break
         case .success(let bytes?):
-            do throws(MasterKeyRing.Fault) {
+            do throws(MasterKeyRing.Failure) {
                 let ring = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
                 await self.meta.masterKeys.hold(ring)
             } catch {
@@ -57,9 +57,9 @@ struct MasterKeyWatch {
                     "the master keys cannot be read; those in memory stay",
                     ["path": self.path, "reason": "\(error)"])
             }
-        case .failure(let fault):
+        case .failure(let failure):
             self.logger.error(
-                "the master keys cannot be read; those in memory stay", ["reason": "\(fault)"])
+                "the master keys cannot be read; those in memory stay", ["reason": "\(failure)"])
         }
     }
 }

@@ -56,9 +56,9 @@ package struct NewCluster: Sendable {
         }
     }
 
-    package enum Fault: Error, Equatable, Sendable {
-        case layout(LayoutFault)
-        case certificate(CertificateFault)
+    package enum Failure: Error, Equatable, Sendable {
+        case layout(LayoutError)
+        case certificate(CertificateError)
         case badKey(String)
     }
 
@@ -75,9 +75,9 @@ package struct NewCluster: Sendable {
     }
 
     package static let firstOwner = "root"
-    /// The first person.
-    package static let administrator: PersonName = {
-        guard let name = PersonName("admin") else { brokenInvariant("admin is a name") }
+    /// The first user.
+    package static let administrator: UserName = {
+        guard let name = UserName("admin") else { brokenInvariant("admin is a name") }
         return name
     }()
 
@@ -90,19 +90,19 @@ package struct NewCluster: Sendable {
     package let bootstrap: Bootstrap
 
     /// - Parameters:
-    ///   - password: of the first person, who manages the others.
+    ///   - password: of the first user, who manages the others.
     ///   - randomness: unpredictable bytes.
     package init(
         nodes: [NodePlan], dataGroups: Int = Self.defaultDataGroups, now: Timestamp,
         password: PasswordRecord, randomness: (Int) -> [UInt8]
-    ) throws(Fault) {
+    ) throws(Failure) {
         guard let cluster = ClusterID(bytes: randomness(16)),
             let masterKey = SymmetricKey(bytes: randomness(SymmetricKey.sizeBytes))
         else { brokenInvariant("randomness comes in the size that was asked for") }
         self.cluster = cluster
         self.accessKey = AccessKeyID.operatorPrefix + Hex.encode(randomness(8)).uppercased()
         self.secret = Base64.encodeForURL(randomness(30))
-        do throws(CertificateFault) {
+        do throws(CertificateError) {
             self.authority = try CertificateAuthority.make(cluster: cluster, now: now)
         } catch { throw .certificate(error) }
         let master = MasterKey(masterKey)
@@ -115,7 +115,7 @@ package struct NewCluster: Sendable {
             randomness(SymmetricKey.sizeBytes),
             context: MetaSecrets.Context.bucket(Self.administrator.drive),
             nonce: randomness(MasterKey.nonceSizeBytes))
-        let administrator = CreatePerson(
+        let administrator = CreateUser(
             name: Self.administrator, isAdministrator: true, password: password,
             wrappedKey: driveKey)
         let voters = Self.voters(of: nodes)
@@ -128,15 +128,15 @@ package struct NewCluster: Sendable {
                 roles: isMeta ? .all : [.store, .edge], peer: plan.peer, edge: plan.edge,
                 https: plan.https, admin: plan.admin, peers: peers, voters: voters,
                 groups: Self.groups(dataGroups: dataGroups))
-            do throws(CertificateFault) {
+            do throws(CertificateError) {
                 identities.append(
                     NodeIdentity(
                         configuration: configuration,
                         authority: self.authority.pem.certificatePEM,
                         node: try self.authority.issue(
                             node: plan.node, names: [plan.peer.host], now: now),
-                        door: try self.authority.issueDoor(
-                            names: Self.doorNames(plan), now: now),
+                        door: try self.authority.issueServer(
+                            names: Self.serverNames(plan), now: now),
                         masterKeys: isMeta ? MasterKeyRing(master) : nil,
                         bootstrap: isMeta ? self.bootstrap : nil,
                         administrator: isMeta ? administrator : nil))
@@ -162,7 +162,7 @@ package struct NewCluster: Sendable {
         return voters.sorted()
     }
 
-    static func doorNames(_ plan: NodePlan) -> [String] {
+    static func serverNames(_ plan: NodePlan) -> [String] {
         var names = [plan.https.host]
         for name in ["localhost", "127.0.0.1"] where !names.contains(name) { names.append(name) }
         return names
@@ -178,7 +178,7 @@ package struct NewCluster: Sendable {
         accessKey: String, secret: String, linkSeed: [UInt8], master: MasterKey,
         partitionBits: Int = 16,
         randomness: (Int) -> [UInt8]
-    ) throws(Fault) -> Bootstrap {
+    ) throws(Failure) -> Bootstrap {
         guard let linkKey = Ed25519PrivateKey(seed: linkSeed) else {
             brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
         }
@@ -188,7 +188,7 @@ package struct NewCluster: Sendable {
         let descriptors = nodes.map { NodeDescriptor(id: $0.node, zone: $0.zone) }
         let voters = Self.voters(of: nodes)
         let layout: Layout
-        do throws(LayoutFault) {
+        do throws(LayoutError) {
             layout = try LayoutBuilder.build(
                 version: LayoutVersion(1), nodes: descriptors, partitionBits: partitionBits)
         } catch { throw .layout(error) }

@@ -28,7 +28,7 @@ package struct NodeOptions: Sendable {
     /// How large a segment of chunks grows before the next is begun.
     package var segmentBytes = SegmentFormat.segmentBytes
     /// Free disk space that chunks leave to the Raft log and to deletes; at least
-    /// `disk.leastReserveBytes`, or chunks alone would stop the metadata.
+    /// `disk.minReserveBytes`, or chunks alone would stop the metadata.
     package var reserveBytes: UInt64 = 1 << 30
     /// How the disk below the metadata is watched.
     package var disk = DiskSpaceSettings()
@@ -53,7 +53,7 @@ package struct NodeOptions: Sendable {
     }
 
     /// The least that `reserveBytes` may be.
-    package var leastReserveBytes: UInt64 { self.disk.leastReserveBytes }
+    package var minReserveBytes: UInt64 { self.disk.minReserveBytes }
 
     /// Memory for blocks of objects at this node's edge.
     package var cacheBytes: Int {
@@ -85,7 +85,7 @@ package struct NodeSecurity: Sendable {
     /// Nil: no HTTPS door.
     package var doors: (any ChannelSecurity)?
     /// What `doors` is where its files are to be followed.
-    let doorCertificate: DoorCertificate?
+    let serverCertificate: ServerCertificate?
     /// The other nodes, and whose certificates `peers` refuses.
     package let known: KnownNodes
 
@@ -95,19 +95,19 @@ package struct NodeSecurity: Sendable {
     ) {
         self.peers = peers
         self.doors = doors
-        self.doorCertificate = doors as? DoorCertificate
+        self.serverCertificate = doors as? ServerCertificate
         self.known = known
     }
 
     /// TLS by the certificates of an identity.
-    package init(_ identity: NodeIdentity) throws(CertificateFault) {
+    package init(_ identity: NodeIdentity) throws(CertificateError) {
         let known = KnownNodes()
         self.init(
             peers: try TLSChannelSecurity.peers(
                 identity: identity.node, authority: identity.authority,
                 cluster: identity.configuration.cluster,
                 isRevoked: { known.refuses($0) }),
-            doors: try DoorCertificate(identity.door),
+            doors: try ServerCertificate(identity.door),
             known: known)
     }
 }
@@ -118,7 +118,7 @@ package final class Node: Sendable {
     let environment: any Environment
     package let registry: MetricsRegistry
     let logger: Logger
-    let switchboard: Switchboard
+    let switchboard: PeerConnections
     package let cluster: ClusterClient
     package let access: ObjectAccess
     package let meta: MetaNode?
@@ -131,7 +131,7 @@ package final class Node: Sendable {
 
     private init(
         identity: NodeIdentity, environment: any Environment, registry: MetricsRegistry,
-        logger: Logger, switchboard: Switchboard, cluster: ClusterClient, access: ObjectAccess,
+        logger: Logger, switchboard: PeerConnections, cluster: ClusterClient, access: ObjectAccess,
         meta: MetaNode?, store: ChunkStore?, janitor: Janitor?, edge: EdgeNode?,
         admin: HTTPServer, diskFailuresTaken: Counter
     ) {
@@ -158,7 +158,7 @@ package final class Node: Sendable {
     package static func start(
         _ identity: NodeIdentity, _ options: NodeOptions, security: NodeSecurity,
         in environment: any Environment, stores: any StoreFactory
-    ) async throws(NodeFault) -> Node {
+    ) async throws(NodeError) -> Node {
         let configuration = identity.configuration
         let loop = environment.loops[0]
         let registry = MetricsRegistry()
@@ -176,7 +176,7 @@ package final class Node: Sendable {
                 + (configuration.roles.contains(.store) ? ["chunks"] : []))
         let files = environment.files
         let failure = try await environment.blocking(.disk) {
-            () throws(NodeFault) -> DiskFailureNote? in
+            () throws(NodeError) -> DiskFailureNote? in
             let failure = try data.failureToTake(at: environment.wallClock, files)
             try data.claim(files)
             try security.known.read(from: options.identityDirectory, files)
@@ -200,7 +200,7 @@ package final class Node: Sendable {
         let calls = NodeCalls()
         let peerMetrics = PeerMetrics(registry)
         security.known.count(by: peerMetrics.refusedCertificates)
-        let switchboard = Switchboard(
+        let switchboard = PeerConnections(
             environment: environment, loop: loop,
             identity: PeerIdentityCard(
                 node: configuration.node, cluster: configuration.cluster,
@@ -229,13 +229,13 @@ package final class Node: Sendable {
         }
         let store = try await roles.openStore(clock: cluster.clock)
         if let failure {
-            try await environment.blocking(.disk) { () throws(NodeFault) in
+            try await environment.blocking(.disk) { () throws(NodeError) in
                 try data.tookFailure(failure, at: environment.wallClock, files)
             }
             diskFailuresTaken.add()
         }
         calls.serve(meta: meta, store: store.map { StoreNode(store: $0) }, cluster: cluster)
-        do throws(StreamFault) { try switchboard.listen(on: configuration.peer) } catch {
+        do throws(StreamError) { try switchboard.listen(on: configuration.peer) } catch {
             throw .cannotListen(configuration.peer, "\(error)")
         }
         switchboard.setAddresses(security.known.addresses(besides: configuration))
@@ -254,8 +254,8 @@ package final class Node: Sendable {
             return voters.isEmpty ? configuration.voters : voters
         }
         loop.spawn { await follower.run() }
-        if let door = security.doorCertificate {
-            let watch = DoorCertificateWatch(
+        if let door = security.serverCertificate {
+            let watch = ServerCertificateWatch(
                 identityDirectory: options.identityDirectory, door: door,
                 environment: environment, logger: logger)
             loop.spawn { await watch.run(on: loop) }
@@ -267,7 +267,7 @@ package final class Node: Sendable {
             responder: AdminPort(
                 identity: identity, registry: registry, cluster: cluster, meta: meta, store: store)
         )
-        do throws(StreamFault) { _ = try await admin.start(on: configuration.admin) } catch {
+        do throws(StreamError) { _ = try await admin.start(on: configuration.admin) } catch {
             throw .cannotListen(configuration.admin, "\(error)")
         }
         let node = Node(
@@ -281,7 +281,7 @@ package final class Node: Sendable {
     }
 
     private func joinCluster() async {
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             try await self.cluster.start()
             self.logger.info("joined the cluster")
         } catch {
@@ -320,7 +320,7 @@ private struct Roles {
 
     func openMeta(
         peers: any Peers, _ cluster: ClusterClient
-    ) async throws(NodeFault) -> MetaNode? {
+    ) async throws(NodeError) -> MetaNode? {
         guard self.configuration.roles.contains(.meta), let keys = self.identity.masterKeys
         else {
             return nil
@@ -342,7 +342,7 @@ private struct Roles {
         settings.slotMoves = self.options.slotMoves
         settings.placement = self.options.placement
         settings.disk = self.options.disk
-        do throws(MetaFault) {
+        do throws(MetaError) {
             return try await MetaNode.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 peers: peers, secrets: MetaSecrets(keys), end: self.end,
@@ -358,14 +358,14 @@ private struct Roles {
         }
     }
 
-    func openStore(clock: ClockView) async throws(NodeFault) -> ChunkStore? {
+    func openStore(clock: ClockView) async throws(NodeError) -> ChunkStore? {
         guard self.configuration.roles.contains(.store) else { return nil }
         let directory = self.options.dataDirectory + "/chunks"
         try await self.makeDirectory(directory)
         let settings = ChunkStoreSettings(
             directory: directory, reserveBytes: self.options.reserveBytes,
             segmentBytes: self.options.segmentBytes, mustReadDevice: self.isAfterDiskFailure)
-        do throws(ChunkStoreFault) {
+        do throws(ChunkStoreError) {
             let store = try await ChunkStore.open(
                 settings, in: self.environment, loop: self.loop, stores: self.stores,
                 end: self.end, registry: self.registry, clock: { clock.time })
@@ -398,7 +398,7 @@ private struct Roles {
 
     func startEdge(
         _ access: ObjectAccess, _ cluster: ClusterClient, _ security: NodeSecurity
-    ) async throws(NodeFault) -> EdgeNode? {
+    ) async throws(NodeError) -> EdgeNode? {
         guard self.configuration.roles.contains(.edge) else { return nil }
         var settings = EdgeSettings(edge: self.configuration.edge)
         settings.https = security.doors == nil ? nil : self.configuration.https
@@ -406,21 +406,21 @@ private struct Roles {
         settings.clientRequests = self.options.clientRequests
         settings.clientBytes = self.options.clientBytes
         settings.http.maxConnectionsPerClient = self.options.clientConnections
-        let certificate = security.doorCertificate
+        let certificate = security.serverCertificate
         let edge = EdgeNode(
             settings, environment: self.environment, access: access, cluster: cluster,
             https: security.doors, isOwnName: { certificate?.names($0) ?? false },
             registry: self.registry, logger: self.logger.component("edge"))
-        do throws(StreamFault) { try await edge.start() } catch {
+        do throws(StreamError) { try await edge.start() } catch {
             throw .cannotListen(self.configuration.edge, "\(error)")
         }
         return edge
     }
 
-    private func makeDirectory(_ path: String) async throws(NodeFault) {
+    private func makeDirectory(_ path: String) async throws(NodeError) {
         let files = self.environment.files
-        do throws(FileFault) {
-            try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await self.environment.blocking(.disk) { () throws(FileError) in
                 try files.makeDirectoryDurably(path)
             }
         } catch { throw .file("\(error)") }

@@ -48,7 +48,7 @@ package struct NodeConfiguration: Equatable, Sendable {
         self.groups = groups
     }
 
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case malformedLine(number: Int)
         case unknownName(String)
         case repeatedName(String)
@@ -67,7 +67,7 @@ package struct NodeConfiguration: Equatable, Sendable {
         ("meta", .meta), ("store", .store), ("edge", .edge),
     ]
 
-    package init(text: String) throws(Fault) {
+    package init(text: String) throws(Failure) {
         var values: [String: String] = [:]
         // A line of a file from Windows ends in one character that is not "\n".
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -82,7 +82,7 @@ package struct NodeConfiguration: Equatable, Sendable {
             guard values[name] == nil else { throw .repeatedName(name) }
             values[name] = Self.trim(trimmed[trimmed.index(after: equals)...])
         }
-        func read<Value>(_ name: String, _ parse: (String) -> Value?) throws(Fault) -> Value {
+        func read<Value>(_ name: String, _ parse: (String) -> Value?) throws(Failure) -> Value {
             guard let text = values[name] else { throw .missing(name) }
             guard let value = parse(text) else { throw .invalid(name: name, value: text) }
             return value
@@ -102,7 +102,7 @@ package struct NodeConfiguration: Equatable, Sendable {
     }
 
     /// What the roles would trip over later.
-    private func check() throws(Fault) {
+    private func check() throws(Failure) {
         guard self.peers[self.node] == self.peer else { throw .contradictory(name: "peers") }
         guard Set(self.voters).count == self.voters.count,
             self.voters.allSatisfy({ self.peers[$0] != nil })

@@ -16,7 +16,7 @@ import Wire
 /// | `master.keys` | the master keys, see `MasterKeyRing`; on meta nodes only                   |
 /// | `bootstrap`   | the cluster's first facts, for the first leaders of its groups; not with   |
 /// |               | nodes that joined later                                                    |
-/// | `administrator` | the first person, beside `bootstrap`                                     |
+/// | `administrator` | the first user, beside `bootstrap`                                     |
 /// | `begun`       | made at the first start: from then on there is data that belongs to us     |
 /// | `damaged`     | made when the node's disk failed it, see `DiskFailureNote`                 |
 /// | `nodes`       | the other nodes as they were last heard of, see `KnownNodes`               |
@@ -27,12 +27,12 @@ package struct NodeIdentity: Sendable {
     package let door: CertifiedKey
     package let masterKeys: MasterKeyRing?
     package let bootstrap: Bootstrap?
-    package let administrator: CreatePerson?
+    package let administrator: CreateUser?
 
     package init(
         configuration: NodeConfiguration, authority: String, node: CertifiedKey,
         door: CertifiedKey, masterKeys: MasterKeyRing?, bootstrap: Bootstrap?,
-        administrator: CreatePerson? = nil
+        administrator: CreateUser? = nil
     ) {
         self.configuration = configuration
         self.authority = authority
@@ -45,7 +45,7 @@ package struct NodeIdentity: Sendable {
 }
 
 /// Why a node does not start. Each says what to do.
-package enum NodeFault: Error, Equatable, Sendable, CustomStringConvertible {
+package enum NodeError: Error, Equatable, Sendable, CustomStringConvertible {
     case file(String)
     /// A file of the identity cannot be read.
     case identity(path: String, reason: String)
@@ -95,14 +95,14 @@ extension NodeIdentity {
     /// Writes the identity directory. Blocking.
     package func write(
         into directory: String, _ files: any FileSystem
-    ) throws(FileFault) {
+    ) throws(FileError) {
         try files.makeDirectoryDurably(directory)
         var contents: [(String, [UInt8])] = [
             (File.authority, Array(self.authority.utf8)),
             (File.nodeCertificate, Array(self.node.certificatePEM.utf8)),
             (File.nodeKey, Array(self.node.keyPEM.utf8)),
-            (File.doorCertificate, Array(self.door.certificatePEM.utf8)),
-            (File.doorKey, Array(self.door.keyPEM.utf8)),
+            (File.serverCertificate, Array(self.door.certificatePEM.utf8)),
+            (File.serverKey, Array(self.door.keyPEM.utf8)),
         ]
         if let masterKeys = self.masterKeys {
             contents.append((File.masterKeys, Array(masterKeys.text.utf8)))
@@ -125,8 +125,8 @@ extension NodeIdentity {
         package static let authority = "ca.pem"
         package static let nodeCertificate = "node.pem"
         package static let nodeKey = "node.key"
-        package static let doorCertificate = "door.pem"
-        package static let doorKey = "door.key"
+        package static let serverCertificate = "door.pem"
+        package static let serverKey = "door.key"
         package static let masterKeys = "master.keys"
         package static let bootstrap = "bootstrap"
         package static let administrator = "administrator"
@@ -138,11 +138,11 @@ extension NodeIdentity {
     /// Reads an identity directory. Blocking.
     package static func read(
         _ directory: String, _ files: any FileSystem
-    ) throws(NodeFault) -> NodeIdentity {
-        func text(_ name: String) throws(NodeFault) -> String {
+    ) throws(NodeError) -> NodeIdentity {
+        func text(_ name: String) throws(NodeError) -> String {
             let path = directory + "/" + name
             let bytes: [UInt8]
-            do throws(FileFault) { bytes = try files.contents(of: path) } catch {
+            do throws(FileError) { bytes = try files.contents(of: path) } catch {
                 throw .identity(path: path, reason: "\(error)")
             }
             guard let text = String(validating: bytes, as: UTF8.self) else {
@@ -152,7 +152,7 @@ extension NodeIdentity {
         }
         let written = try text(File.configuration)
         let configuration: NodeConfiguration
-        do throws(NodeConfiguration.Fault) {
+        do throws(NodeConfiguration.Failure) {
             configuration = try NodeConfiguration(text: written)
         } catch {
             let path = directory + "/" + File.configuration
@@ -160,7 +160,7 @@ extension NodeIdentity {
         }
         var masterKeys: MasterKeyRing?
         var bootstrap: Bootstrap?
-        var administrator: CreatePerson?
+        var administrator: CreateUser?
         if configuration.roles.contains(.meta) {
             masterKeys = try Self.masterKeys(try text(File.masterKeys), directory)
             if configuration.voters.contains(configuration.node) {
@@ -173,27 +173,27 @@ extension NodeIdentity {
             node: CertifiedKey(
                 certificatePEM: try text(File.nodeCertificate), keyPEM: try text(File.nodeKey)),
             door: CertifiedKey(
-                certificatePEM: try text(File.doorCertificate), keyPEM: try text(File.doorKey)),
+                certificatePEM: try text(File.serverCertificate), keyPEM: try text(File.serverKey)),
             masterKeys: masterKeys, bootstrap: bootstrap, administrator: administrator)
     }
 
     private static func masterKeys(
         _ text: String, _ directory: String
-    ) throws(NodeFault) -> MasterKeyRing {
-        do throws(MasterKeyRing.Fault) { return try MasterKeyRing(text: text) } catch {
+    ) throws(NodeError) -> MasterKeyRing {
+        do throws(MasterKeyRing.Failure) { return try MasterKeyRing(text: text) } catch {
             throw .identity(path: directory + "/" + File.masterKeys, reason: "\(error)")
         }
     }
 
     private static func message<Message: WireMessage>(
         _ name: String, _ directory: String, _ files: any FileSystem
-    ) throws(NodeFault) -> Message {
+    ) throws(NodeError) -> Message {
         let path = directory + "/" + name
         let bytes: [UInt8]
-        do throws(FileFault) { bytes = try files.contents(of: path) } catch {
+        do throws(FileError) { bytes = try files.contents(of: path) } catch {
             throw .identity(path: path, reason: "\(error)")
         }
-        do throws(FormatFault) { return try Message(decoding: bytes) } catch {
+        do throws(FormatError) { return try Message(decoding: bytes) } catch {
             throw .identity(path: path, reason: "\(error)")
         }
     }

@@ -21,13 +21,13 @@ extension NodeOptions {
     /// Takes what the sources say, and holds the graces against each other.
     package mutating func readDeletionSettings(
         _ sources: SettingSources
-    ) throws(SettingsFault) {
+    ) throws(SettingsError) {
         try Self.read("deletion-grace", Self.graces, sources, into: &self.sweep.grace)
         try Self.read("full-disk-grace", Self.graces, sources, into: &self.sweep.graceWhenFull)
         try Self.read("orphan-grace", Self.graces, sources, into: &self.janitor.orphanGrace)
         try Self.read("upload-lifetime", Self.graces, sources, into: &self.access.uploadLifetime)
         try Self.read(
-            "abandoned-upload-grace", Self.graces, sources, into: &self.sweep.uploadPatience)
+            "abandoned-upload-grace", Self.graces, sources, into: &self.sweep.uploadTimeout)
         try Self.read("sweep-period", Self.periods, sources, into: &self.sweep.period)
         try Self.read("deletion-period", Self.periods, sources, into: &self.janitor.pullPeriod)
         try Self.read("orphan-period", Self.periods, sources, into: &self.janitor.walkPeriod)
@@ -44,7 +44,7 @@ extension NodeOptions {
     private static func read(
         _ name: String, _ range: ClosedRange<Int64>, _ sources: SettingSources,
         into setting: inout Duration
-    ) throws(SettingsFault) {
+    ) throws(SettingsError) {
         if let seconds = try sources.seconds(name, in: range) { setting = .seconds(seconds) }
     }
 }

@@ -15,7 +15,7 @@ extension NodeOptions {
     /// answer says of itself at most.
     private static let staleness: ClosedRange<Int64> = 2...60
 
-    package mutating func readEdgeSettings(_ sources: SettingSources) throws(SettingsFault) {
+    package mutating func readEdgeSettings(_ sources: SettingSources) throws(SettingsError) {
         if let mebibytes = try sources.number("head-cache-mib", in: Self.mebibytes) {
             self.access.headCacheBytes = mebibytes << 20
         }

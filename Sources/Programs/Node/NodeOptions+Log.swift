@@ -13,7 +13,7 @@ extension NodeOptions {
     private static let names = 1_024...16_777_216
     private static let mebibytes = 1...65_536
 
-    package mutating func readLogSettings(_ sources: SettingSources) throws(SettingsFault) {
+    package mutating func readLogSettings(_ sources: SettingSources) throws(SettingsError) {
         if let entries = try sources.number("log-kept-entries", in: Self.entries) {
             self.log.entriesKeptForSlow = UInt64(entries)
         }

@@ -9,12 +9,12 @@ extension NodeOptions {
     package static let repairSettings = ["store-patience", "repair-rate-mib"]
 
     /// From a second, for clusters that are there to be tried out, to a year.
-    private static let patience: ClosedRange<Int64> = 1...31_536_000
+    private static let timeout: ClosedRange<Int64> = 1...31_536_000
     private static let mebibytes = 1...65_536
 
-    package mutating func readRepairSettings(_ sources: SettingSources) throws(SettingsFault) {
-        if let seconds = try sources.seconds("store-patience", in: Self.patience) {
-            self.placement.storePatience = .seconds(seconds)
+    package mutating func readRepairSettings(_ sources: SettingSources) throws(SettingsError) {
+        if let seconds = try sources.seconds("store-patience", in: Self.timeout) {
+            self.placement.storeTimeout = .seconds(seconds)
         }
         if let mebibytes = try sources.number("repair-rate-mib", in: Self.mebibytes) {
             self.janitor.copyBytesPerSecond = mebibytes << 20

@@ -3,10 +3,10 @@ import IORuntime
 import Primitives
 
 /// Why a command of the cluster's operator could not be carried out, and what to do.
-package enum OperatorFault: Error, Equatable, Sendable, CustomStringConvertible {
+package enum OperatorError: Error, Equatable, Sendable, CustomStringConvertible {
     case unreadable(path: String, String)
     case notACluster(directory: String)
-    case certificate(CertificateFault)
+    case certificate(CertificateError)
     case cluster(String)
     case noSuchNode(NodeID)
     case refused(String)
@@ -17,7 +17,7 @@ package enum OperatorFault: Error, Equatable, Sendable, CustomStringConvertible 
         case .notACluster(let directory):
             "\(directory) holds no cluster: it needs authority/ca.pem and ca.key, and the identity "
                 + "of a node in node-*/identity, as `holdfast init` made them"
-        case .certificate(let fault): "the authority cannot certify this process: \(fault)"
+        case .certificate(let error): "the authority cannot certify this process: \(error)"
         case .cluster(let reason): "the cluster does not answer: \(reason)"
         case .noSuchNode(let node): "there is no node \(node); see `holdfast node list`"
         case .refused(let reason): reason
@@ -40,7 +40,7 @@ package struct OperatorIdentity: Sendable {
     /// made. Blocking.
     package init(
         clusterDirectory: String, now: Timestamp, _ files: any FileSystem
-    ) throws(OperatorFault) {
+    ) throws(OperatorError) {
         let configurations = try Self.configurations(in: clusterDirectory, files)
         guard var configuration = configurations.first else {
             throw .notACluster(directory: clusterDirectory)
@@ -55,7 +55,7 @@ package struct OperatorIdentity: Sendable {
     package init(
         identityDirectory: String, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem
-    ) throws(OperatorFault) {
+    ) throws(OperatorError) {
         try self.init(
             try Self.configuration(in: identityDirectory, files),
             authorityDirectory: authorityDirectory, now: now, files)
@@ -64,12 +64,12 @@ package struct OperatorIdentity: Sendable {
     private init(
         _ configuration: NodeConfiguration, authorityDirectory: String, now: Timestamp,
         _ files: any FileSystem
-    ) throws(OperatorFault) {
+    ) throws(OperatorError) {
         self.configuration = configuration
         self.authority = CertifiedKey(
             certificatePEM: try Self.text(authorityDirectory + "/ca.pem", files),
             keyPEM: try Self.text(authorityDirectory + "/ca.key", files))
-        do throws(CertificateFault) {
+        do throws(CertificateError) {
             self.certificate = try CertificateAuthority(self.authority)
                 .issue(node: Self.node, names: ["127.0.0.1"], now: now)
         } catch { throw .certificate(error) }
@@ -78,8 +78,8 @@ package struct OperatorIdentity: Sendable {
     /// The identities below a cluster's directory, by their nodes' numbers. Blocking.
     static func identityDirectories(
         in directory: String, _ files: any FileSystem
-    ) throws(OperatorFault) -> [String] {
-        do throws(FileFault) {
+    ) throws(OperatorError) -> [String] {
+        do throws(FileError) {
             let prefix = "node-"
             let numbers = try files.list(directory).compactMap { name in
                 name.hasPrefix(prefix) ? UInt32(name.dropFirst(prefix.count)) : nil
@@ -97,7 +97,7 @@ package struct OperatorIdentity: Sendable {
     /// What the nodes below a cluster's directory are, by their numbers. Blocking.
     static func configurations(
         in directory: String, _ files: any FileSystem
-    ) throws(OperatorFault) -> [NodeConfiguration] {
+    ) throws(OperatorError) -> [NodeConfiguration] {
         var found: [NodeConfiguration] = []
         for identity in try Self.identityDirectories(in: directory, files) {
             found.append(try Self.configuration(in: identity, files))
@@ -107,16 +107,16 @@ package struct OperatorIdentity: Sendable {
 
     private static func configuration(
         in identityDirectory: String, _ files: any FileSystem
-    ) throws(OperatorFault) -> NodeConfiguration {
+    ) throws(OperatorError) -> NodeConfiguration {
         let path = identityDirectory + "/" + NodeIdentity.File.configuration
         let written = try Self.text(path, files)
-        do throws(NodeConfiguration.Fault) { return try NodeConfiguration(text: written) } catch {
+        do throws(NodeConfiguration.Failure) { return try NodeConfiguration(text: written) } catch {
             throw .unreadable(path: path, "\(error)")
         }
     }
 
-    static func text(_ path: String, _ files: any FileSystem) throws(OperatorFault) -> String {
-        do throws(FileFault) {
+    static func text(_ path: String, _ files: any FileSystem) throws(OperatorError) -> String {
+        do throws(FileError) {
             return String(decoding: try files.contents(of: path), as: UTF8.self)
         } catch { throw .unreadable(path: path, "\(error)") }
     }

@@ -94,13 +94,13 @@ package struct ShellVariables: Equatable, Sendable {
     /// - Parameter removed: nodes that are none any more.
     package static func update(
         clusterDirectory directory: String, without removed: Set<NodeID>, _ files: any FileSystem
-    ) throws(OperatorFault) {
+    ) throws(OperatorError) {
         let path = Self.path(in: directory)
         let identities = try OperatorIdentity.configurations(in: directory, files)
         let doors = identities.filter { !removed.contains($0.node) }
             .map { Doors(edge: $0.edge, https: $0.https, admin: $0.admin) }
         guard !doors.isEmpty else { return }
-        do throws(FileFault) {
+        do throws(FileError) {
             guard try files.status(path) != nil else { return }
             let text = String(decoding: try files.contents(of: path), as: UTF8.self)
             let changed = Self.replacingAddresses(in: text, by: doors)

@@ -2,7 +2,7 @@ import Catalog
 import ChunkProtocol
 import ClusterClient
 import Consensus
-import Documents
+import Formats
 import MetaNode
 import Placement
 import Primitives

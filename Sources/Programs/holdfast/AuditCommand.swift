@@ -3,15 +3,15 @@ import IORuntime
 import Primitives
 import Settings
 
-/// `holdfast audit`: what people did in a drive.
+/// `holdfast audit`: what users did in a drive.
 enum AuditCommand {
     static let subcommand = Subcommand(
-        name: "audit", summary: PersonCommand.summary,
+        name: "audit", summary: UserCommand.summary,
         help: """
             holdfast audit [DRIVE] [--last N] [--json]
 
-            Shows what people did in your drive, or in DRIVE, in the last 90 days, the
-            latest first: time (UTC), person, action, name of the file or folder, address
+            Shows what users did in your drive, or in DRIVE, in the last 90 days, the
+            latest first: time (UTC), user, action, name of the file or folder, address
             and session. Reads of one file within an hour are shown once, with their number.
             Only managers of a whole drive can see this.
 
@@ -22,19 +22,19 @@ enum AuditCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json"], values: ["last"], operands: 0...1, operandName: "DRIVE"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let drive = options.operands.first
             if let drive, drive.containsByte("/") || drive.contains(":") {
                 throw .usage("\(drive) is no name of a drive; the log is that of a whole drive")
             }
             let last: Int?
-            do throws(SettingsFault) {
+            do throws(SettingsError) {
                 last = try SettingSources(options: options).number("last", in: 1...Int.max)
             } catch { throw .settings(error) }
             let drives = try await ClientCommand.drives(options, environment, for: "audit")
             var left = last ?? .max
             var isWritten = true
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 try await drives.audit(of: drive) { actions in
                     let shown = actions.prefix(left)
                     left -= shown.count
@@ -51,7 +51,7 @@ enum AuditCommand {
 
     private struct Line: Encodable {
         let time: String
-        let person: String
+        let user: String
         let action: String
         let name: String
         let id: String?
@@ -61,7 +61,7 @@ enum AuditCommand {
 
         init(_ action: AuditedAction) {
             self.time = action.time
-            self.person = action.person
+            self.user = action.user
             self.action = action.action
             self.name = action.name
             self.id = action.fileID
@@ -73,7 +73,7 @@ enum AuditCommand {
 
     private static func cells(_ action: AuditedAction) -> [String] {
         [
-            ListTime.text(action.time), action.person,
+            ListTime.text(action.time), action.user,
             action.action + (action.count > 1 ? " (\(action.count) times)" : ""), action.name,
             action.address, action.session,
         ]

@@ -20,7 +20,7 @@ enum CatCommand {
             """,
         parser: ClientCommand.parser(
             values: ["version"], operands: 1...Int.max, operandName: "BUCKET/KEY"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             // The id of a shared file is a whole path.
@@ -34,12 +34,12 @@ enum CatCommand {
             if let version,
                 let file = try await ClientCommand.driveFile(options.operands[0], client)
             {
-                throw CommandFault.failed(
+                throw CommandError.failed(
                     "\(file.path): cat reads older versions of buckets only. To read one of a drive, "
                         + "make it current: holdfast versions restore \(file.path) --version "
                         + "\(version). The present one is kept")
             }
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 for path in paths {
                     let isTaken = try await client.objects.stream(path, version: version) { bytes in
                         // A pipe may be slow, and the loop must not wait for it.
@@ -49,7 +49,7 @@ enum CatCommand {
                 }
                 return ExitStatus.done
             } catch {
-                throw CommandFault.transfer(error)
+                throw CommandError.transfer(error)
             }
         })
 }

@@ -26,10 +26,10 @@ enum ClientCommand {
     }
 
     /// The filter of `--include` and `--exclude`, in the order of the command line.
-    static func filter(_ options: ParsedOptions) throws(CommandFault) -> PathFilter {
+    static func filter(_ options: ParsedOptions) throws(CommandError) -> PathFilter {
         var rules: [PathFilter.Rule] = []
         for (name, value) in options.repeated {
-            do throws(PathPattern.Fault) {
+            do throws(PathPattern.Failure) {
                 rules.append(
                     PathFilter.Rule(try PathPattern(value), includes: name == "include"))
             } catch {
@@ -52,11 +52,11 @@ enum ClientCommand {
     /// - Parameter edge: replaces the edges of the settings.
     static func client(
         _ options: ParsedOptions, _ environment: RealEnvironment, edge: EdgeAddress? = nil
-    ) async throws(CommandFault) -> FileClient {
+    ) async throws(CommandError) -> FileClient {
         let settings: ClientSettings
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let files = environment.files
-            settings = try await environment.blocking(.disk) { () throws(SettingsFault) in
+            settings = try await environment.blocking(.disk) { () throws(SettingsError) in
                 try ClientSettings(options, variables: ProgramEnvironment.variables, files: files)
             }
         } catch {
@@ -71,12 +71,12 @@ enum ClientCommand {
             security: try Self.security(wanted, settings))
     }
 
-    /// The drives of the person who is signed in, for a command that needs nothing but them.
+    /// The drives of the user who is signed in, for a command that needs nothing but them.
     static func drives(
         _ options: ParsedOptions, _ environment: RealEnvironment, for command: String
-    ) async throws(CommandFault) -> DriveClient {
+    ) async throws(CommandError) -> DriveClient {
         let client: FileClient
-        do throws(CommandFault) {
+        do throws(CommandError) {
             client = try await Self.client(options, environment)
         } catch .settings(.missing) {
             throw .usage("\(command) needs a session: holdfast login URL --username NAME")
@@ -91,15 +91,15 @@ enum ClientCommand {
     /// client with an access key.
     static func driveFile(
         _ path: String, _ client: FileClient
-    ) async throws(CommandFault) -> DriveFile? {
-        do throws(FileClientFault) { return try await client.drives?.find(path) } catch {
+    ) async throws(CommandError) -> DriveFile? {
+        do throws(FileClientError) { return try await client.drives?.find(path) } catch {
             throw .transfer(error)
         }
     }
 
     private static func security(
         _ options: FileClientOptions, _ settings: ClientSettings
-    ) throws(CommandFault) -> (any ChannelSecurity)? {
+    ) throws(CommandError) -> (any ChannelSecurity)? {
         guard let edge = options.edges.first(where: \.isSecure) else { return nil }
         return try Self.security(edge, authorities: settings.authorities)
     }
@@ -107,9 +107,9 @@ enum ClientCommand {
     /// - Parameter authorities: in PEM; nil: the system's.
     static func security(
         _ edge: EdgeAddress, authorities: String?
-    ) throws(CommandFault) -> (any ChannelSecurity)? {
+    ) throws(CommandError) -> (any ChannelSecurity)? {
         guard edge.isSecure else { return nil }
-        do throws(CertificateFault) {
+        do throws(CertificateError) {
             return try TLSChannelSecurity.doors(
                 trust: authorities.map { .authorities($0) } ?? .system)
         } catch {
@@ -117,8 +117,8 @@ enum ClientCommand {
         }
     }
 
-    private static func sentence(_ fault: CertificateFault) -> String {
-        switch fault {
+    private static func sentence(_ error: CertificateError) -> String {
+        switch error {
         case .unreadable(_, let reason): "the file holds no certificate in PEM (\(reason))"
         case .notAnAuthority: "the certificate is not that of an authority"
         case .keyMismatch: "the key is not the certificate's"
@@ -127,7 +127,7 @@ enum ClientCommand {
         }
     }
 
-    static func path(_ text: String) throws(CommandFault) -> RemotePath {
+    static func path(_ text: String) throws(CommandError) -> RemotePath {
         if let path = RemotePath(text) { return path }
         if text.hasBytePrefix("s3://") { throw .usage("\(text): write it without s3://") }
         throw .usage(
@@ -136,7 +136,7 @@ enum ClientCommand {
     }
 
     /// An object, not a whole bucket.
-    static func object(_ text: String) throws(CommandFault) -> RemotePath {
+    static func object(_ text: String) throws(CommandError) -> RemotePath {
         let path = try Self.path(text)
         guard !path.isBucket else { throw .usage("\(text) is a bucket; BUCKET/KEY is wanted") }
         return path
@@ -145,16 +145,16 @@ enum ClientCommand {
     /// The paths of a command that finds out first which of them lead into drives.
     static func paths(
         _ texts: some Sequence<String>, _ client: FileClient
-    ) async throws(CommandFault) -> [RemotePath] {
+    ) async throws(CommandError) -> [RemotePath] {
         var paths: [RemotePath] = []
         for text in texts {
             let path = try Self.path(text)
             guard path.home != .sharedDrive || client.drives != nil else {
                 throw .usage(
-                    "\(text) is shared with a person; it needs the session of holdfast login, and no "
+                    "\(text) is shared with a user; it needs the session of holdfast login, and no "
                         + "access key (HOLDFAST_KEY)")
             }
-            do throws(FileClientFault) { paths.append(try await client.located(path)) } catch {
+            do throws(FileClientError) { paths.append(try await client.located(path)) } catch {
                 throw .transfer(error)
             }
         }
@@ -163,14 +163,14 @@ enum ClientCommand {
 
     static func path(
         _ text: String, _ client: FileClient
-    ) async throws(CommandFault) -> RemotePath {
+    ) async throws(CommandError) -> RemotePath {
         try await Self.paths([text], client)[0]
     }
 
     /// The first line of the file that an option names; nil without the option.
     static func firstLine(
         ofFile option: String, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> String? {
+    ) async throws(CommandError) -> String? {
         guard let path = options.value(option) else { return nil }
         let text = try await Self.text(ofFile: path, environment)
         guard let line = text.split(whereSeparator: \.isNewline).first else {
@@ -181,10 +181,10 @@ enum ClientCommand {
 
     static func text(
         ofFile path: String, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> String {
+    ) async throws(CommandError) -> String {
         let files = environment.files
-        do throws(FileFault) {
-            let bytes = try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            let bytes = try await environment.blocking(.disk) { () throws(FileError) in
                 try files.contents(of: path)
             }
             return String(decoding: bytes, as: UTF8.self)
@@ -197,9 +197,9 @@ enum ClientCommand {
     static func endingOnSignal(
         _ environment: RealEnvironment, result: @escaping @Sendable () -> String,
         _ cleanUp: @escaping @Sendable () async -> Void
-    ) async throws(CommandFault) -> SignalStream {
+    ) async throws(CommandError) -> SignalStream {
         let signals: SignalStream
-        do throws(StreamFault) {
+        do throws(StreamError) {
             signals = try await environment.catchSignals([.interrupt, .terminate])
         } catch {
             throw .failed("signals cannot be caught: \(error)")
@@ -225,8 +225,8 @@ enum ClientCommand {
     /// and ends the program.
     static func running(
         _ client: FileClient, _ environment: RealEnvironment, _ display: ProgressDisplay,
-        _ work: () async throws(FileClientFault) -> Void
-    ) async throws(CommandFault) {
+        _ work: () async throws(FileClientError) -> Void
+    ) async throws(CommandError) {
         let signals = try await Self.endingOnSignal(
             environment, result: { display.standing ?? "what was done stays done" }
         ) {
@@ -239,7 +239,7 @@ enum ClientCommand {
             display.end()
             signals.close()
         }
-        do throws(FileClientFault) { try await work() } catch { throw .transfer(error) }
+        do throws(FileClientError) { try await work() } catch { throw .transfer(error) }
         display.sayWhetherIdle()
     }
 }

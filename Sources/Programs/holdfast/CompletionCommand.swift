@@ -16,7 +16,7 @@ enum CompletionCommand {
             """,
         verbs: CompletionScript.Shell.allCases.map(\.rawValue),
         parser: OptionParser(operands: 1...1, operandName: "bash|zsh|fish"),
-        run: { options, _ async throws(CommandFault) in
+        run: { options, _ async throws(CommandError) in
             guard let shell = CompletionScript.Shell(rawValue: options.operands[0]) else {
                 throw .usage("completion \(options.operands[0]): there are bash, zsh and fish")
             }

@@ -22,7 +22,7 @@ enum CopyCommand {
         parser: ClientCommand.parser(
             flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
             operandName: "SRC… DST"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await CopyCommand.run(options, environment, verb: "copied", removing: false)
         })
 
@@ -47,7 +47,7 @@ enum CopyCommand {
         parser: ClientCommand.parser(
             flags: ["quiet"], lists: ClientCommand.filterOptions, operands: 2...Int.max,
             operandName: "SRC… DST"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await CopyCommand.run(options, environment, verb: "moved", removing: true)
         })
 
@@ -56,7 +56,7 @@ enum CopyCommand {
     private static func transferInDrives(
         _ options: ParsedOptions, _ sources: [RemotePath], to destination: RemotePath,
         _ client: FileClient, verb: String, removing: Bool
-    ) async throws(CommandFault) -> Int32? {
+    ) async throws(CommandError) -> Int32? {
         guard let drives = client.drives, destination.home != .bucket,
             sources.allSatisfy({ $0.home != .bucket }),
             // The contents of a folder, not the folder.
@@ -65,9 +65,9 @@ enum CopyCommand {
         let path = destination.description
         let isPlace = path.hasByteSuffix("/") || destination.isBucket
         let folder = String(path.withoutTrailingSlash)
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             var present: DriveFile?
-            do throws(FileClientFault) { present = try await drives.find(folder) } catch .refused {}
+            do throws(FileClientError) { present = try await drives.find(folder) } catch .refused {}
             var files: [DriveFile] = []
             for source in sources { files.append(try await drives.existing(source.description)) }
             // Only the letters of the name change.
@@ -97,7 +97,7 @@ enum CopyCommand {
 
     static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment, verb: String, removing: Bool
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         let filter = try ClientCommand.filter(options)
         let destination = try await ClientCommand.path(options.operands.last ?? "", client)
@@ -116,7 +116,7 @@ enum CopyCommand {
         let progress = TransferProgress(searches: plans.count)
         let display = ProgressDisplay(verb, progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.running(client, environment, display) {
-            () async throws(FileClientFault) in
+            () async throws(FileClientError) in
             for plan in plans {
                 try await client.copy(
                     plan, removing: removing, filter: filter, progress: progress,

@@ -21,7 +21,7 @@ struct DriveLinkCommand {
     private let path: String
     private let action: Action
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         var words = options.operands[...]
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard words.count == 1, let path = words.first else {
@@ -56,10 +56,10 @@ struct DriveLinkCommand {
 
     func run(
         _ drives: DriveClient, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         let terms = try await Self.terms(options, environment)
         let found: DriveFile?
-        do throws(FileClientFault) { found = try await drives.find(self.path) } catch {
+        do throws(FileClientError) { found = try await drives.find(self.path) } catch {
             throw .transfer(error)
         }
         guard let file = found else {
@@ -70,7 +70,7 @@ struct DriveLinkCommand {
         guard file.isFolder || !terms.collectsFiles else {
             throw .usage("--upload: \(file.path) is a file, and only a folder can collect files")
         }
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             switch self.action {
             case .make: return Self.write(try await drives.link(to: file, terms) + "\n")
             case .list:
@@ -98,20 +98,20 @@ struct DriveLinkCommand {
 
     private static func terms(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> DriveLinkTerms {
+    ) async throws(CommandError) -> DriveLinkTerms {
         var terms = DriveLinkTerms()
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let sources = SettingSources(options: options)
             terms.expiresInSeconds = try sources.seconds(
                 "expires", in: DriveLinkTerms.expiresRange)
-            terms.mostDownloads = try sources.number(
+            terms.maxDownloads = try sources.number(
                 "downloads", in: DriveLinkTerms.downloadsRange)
         } catch { throw .settings(error) }
         terms.password = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         terms.label = options.value("label")
         terms.collectsFiles = options.flag("upload")
-        guard !terms.collectsFiles || terms.mostDownloads == nil else {
+        guard !terms.collectsFiles || terms.maxDownloads == nil else {
             throw .usage("--upload and --downloads do not belong together")
         }
         return terms
@@ -130,7 +130,7 @@ struct DriveLinkCommand {
         let hasPassword: Bool
         let role: String
         let downloads: Int
-        let mostDownloads: Int?
+        let maxDownloads: Int?
         let problem: String?
     }
 
@@ -140,7 +140,7 @@ struct DriveLinkCommand {
                 Line(
                     id: $0.id, label: $0.label, created: $0.created, createdBy: $0.createdBy,
                     expires: $0.expires, hasPassword: $0.hasPassword, role: $0.role,
-                    downloads: $0.downloads, mostDownloads: $0.mostDownloads, problem: $0.problem))
+                    downloads: $0.downloads, maxDownloads: $0.maxDownloads, problem: $0.problem))
         }.joined()
     }
 
@@ -158,7 +158,7 @@ struct DriveLinkCommand {
 
     private static func use(of link: DriveLink) -> String {
         guard link.role != ShareRole.uploader.rawValue else { return "collects files" }
-        guard let most = link.mostDownloads else { return "" }
+        guard let most = link.maxDownloads else { return "" }
         return "\(link.downloads) of \(most) downloads"
     }
 }

@@ -28,7 +28,7 @@ enum GetCommand {
             flags: ["quiet", "sync", "skip-same", "skip-unchanged", "verify"],
             lists: ClientCommand.filterOptions,
             operands: 2...2, operandName: "BUCKET[/PREFIX] DIR"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let path = try await ClientCommand.path(options.operands[0], client)
             let directory = options.operands[1]
@@ -46,7 +46,7 @@ enum GetCommand {
             let display = ProgressDisplay(
                 "fetched", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.running(client, environment, display) {
-                () async throws(FileClientFault) in
+                () async throws(FileClientError) in
                 try await client.get(
                     path, into: directory, options: transfer, progress: progress,
                     report: display.report)

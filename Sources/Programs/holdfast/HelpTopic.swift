@@ -37,7 +37,7 @@ struct HelpTopic: Sendable {
     private static let drives = HelpTopic(
         name: "drives",
         text: """
-            A drive has the files of a person or a team. After holdfast login, paths begin
+            A drive has the files of a user or a team. After holdfast login, paths begin
             with its name: ada/photos/a.jpg. A folder that others share with you has its id
             instead, which holdfast ls shows: bob:1k9x/plans. put, get, ls, cat, cp, mv, rm,
             stat and du work as on buckets. See also holdfast help trash, versions, share,
@@ -128,10 +128,10 @@ struct HelpTopic: Sendable {
               link     show: {"link": {"target", "expires", …}, "holds", "reason"}
                        PATH --list: {"id", "label", "created", "expires", "role", …}
               trash    {"id", "path", "isFolder", "sizeBytes", "deleted", "deletedBy"}
-              share    {"person", "role", "path", "granted", "grantedBy"}
+              share    {"user", "role", "path", "granted", "grantedBy"}
                        --with-me: {"id", "path", "name", "role", "shared", "sharedBy"}
-              team     list: {"team", "created", "members"}; members: {"person", "role"}
-              audit    {"time", "person", "action", "name", "id", "count", "address", …}
+              team     list: {"team", "created", "members"}; members: {"user", "role"}
+              audit    {"time", "user", "action", "name", "id", "count", "address", …}
               key      list: {"key", "kind", "owner", "state"}; create: with "secret"
 
             Times are UTC (2026-01-31T12:00:00Z). Checksums are in Base64, except sha256,

@@ -1,4 +1,4 @@
-import CPicture
+import CThumbnail
 import FileClient
 import IORuntime
 import Node
@@ -12,7 +12,7 @@ enum Holdfast {
     static func main() {
         var words = ProgramEnvironment.arguments[...]
         // Edges start this. It must give up its rights before there are threads.
-        if words == ["picture"] { holdfast_picture_process() }
+        if words == ["picture"] { holdfast_thumbnail_process() }
         guard let name = words.popFirst() else { Self.leave(usage: "a command is missing") }
         if ["version", "--version"].contains(name) {
             Self.leave(help: "holdfast \(StatusDocument.version)\n")
@@ -28,13 +28,13 @@ enum Holdfast {
             Self.leave(usage: "there is no command \(name)")
         }
         let options: ParsedOptions
-        do throws(OptionFault) { options = try command.parser.parse(Array(words)) } catch {
+        do throws(OptionError) { options = try command.parser.parse(Array(words)) } catch {
             guard error != .helpWanted else { Self.leave(help: command.help) }
             Self.leave(usage: "\(name): \(error)", seeAlso: "holdfast \(name) --help")
         }
         ResourceLimits.keepLargeBuffers()
         RealEnvironment.run(loopCount: command.loopCount(options)) { environment in
-            do throws(CommandFault) {
+            do throws(CommandError) {
                 return try await command.run(options, environment)
             } catch {
                 ErrorLine.write(error.description)

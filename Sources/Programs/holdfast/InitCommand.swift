@@ -13,7 +13,7 @@ import Settings
 /// | `node-I/identity/`    | the identity of node I, which the operator copies to its machine |
 /// | `authority/ca.pem`    | the certificate that clients of HTTPS trust                      |
 /// | `authority/ca.key`    | signs certificates for more nodes; must stay with the operator   |
-/// | `admin-password`      | of the first person, admin, who manages the others               |
+/// | `admin-password`      | of the first user, admin, who manages the others               |
 /// | `env`                 | variables for a shell: edges, access key, secret; written last   |
 struct InitCommand {
     static let subcommand = Subcommand(
@@ -23,8 +23,8 @@ struct InitCommand {
                           [--host ADDRESS,…] [--zones ZONE,…] [--plain-http] [--open-admin]
 
             Creates the identities of a new cluster's nodes, its certificate authority, its
-            first access key and its first person in DIR. Starts nothing. DIR must be new or
-            empty. The person is admin, and may manage others; DIR/admin-password has the
+            first access key and its first user in DIR. Starts nothing. DIR must be new or
+            empty. The user is admin, and may manage others; DIR/admin-password has the
             password.
 
               --dir DIR          the directory to create
@@ -47,7 +47,7 @@ struct InitCommand {
         parser: OptionParser(
             flags: ["plain-http", "open-admin"],
             values: ["dir", "nodes", "data-groups", "base-port", "host", "zones"]),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await InitCommand(options).run(in: environment)
             return 0
         })
@@ -62,10 +62,10 @@ struct InitCommand {
     private let plans: [NewCluster.NodePlan]
     private let dataGroups: Int
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(options: options)
         let (directory, count, dataGroups, basePort): (String, Int?, Int?, Int?)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             directory = try sources.require("dir").value
             count = try sources.number("nodes", in: Self.nodesRange)
             dataGroups = try sources.number("data-groups", in: NewCluster.dataGroupsRange)
@@ -103,11 +103,11 @@ struct InitCommand {
     }
 
     /// Makes the files. Changes no existing file.
-    func run(in environment: any Environment) async throws(CommandFault) {
+    func run(in environment: any Environment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         let files = environment.files
         let directory = self.directory
-        try await environment.blocking(.disk) { () throws(CommandFault) in
+        try await environment.blocking(.disk) { () throws(CommandError) in
             try Self.checkIsNew(directory, files)
         }
         let passwords = PasswordHashing(environment)
@@ -116,7 +116,7 @@ struct InitCommand {
             throw .failed("there is no memory to hash a password")
         }
         let cluster: NewCluster
-        do throws(NewCluster.Fault) {
+        do throws(NewCluster.Failure) {
             cluster = try NewCluster(
                 nodes: self.plans, dataGroups: self.dataGroups, now: environment.wallClock,
                 password: record, randomness: environment.randomBytes)
@@ -125,8 +125,8 @@ struct InitCommand {
             ShellVariables.Doors(edge: $0.edge, https: $0.https, admin: $0.admin)
         }
         let variables = ShellVariables(of: cluster, doors: doors, directory: directory).text
-        do throws(FileFault) {
-            try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
                 try Self.write(
                     cluster, password: password, variables: variables, into: directory, files)
             }
@@ -134,15 +134,15 @@ struct InitCommand {
         let count = self.plans.count
         Terminal.write(
             "made cluster \(cluster.cluster) of \(count) \(count == 1 ? "node" : "nodes") in "
-                + "\(directory)\nthe first person is \(NewCluster.administrator), with the password in "
+                + "\(directory)\nthe first user is \(NewCluster.administrator), with the password in "
                 + "\(directory)/admin-password\n", to: .output)
     }
 
     private static func checkIsNew(
         _ directory: String, _ files: any FileSystem
-    ) throws(CommandFault) {
+    ) throws(CommandError) {
         let (isCluster, isEmpty): (Bool, Bool)
-        do throws(FileFault) {
+        do throws(FileError) {
             isCluster = try files.status(directory + "/env") != nil
             let isThere = try files.status(directory) != nil
             isEmpty = isThere ? try files.list(directory).isEmpty : true
@@ -163,7 +163,7 @@ struct InitCommand {
     private static func write(
         _ cluster: NewCluster, password: String, variables: String, into directory: String,
         _ files: any FileSystem
-    ) throws(FileFault) {
+    ) throws(FileError) {
         for identity in cluster.identities {
             try identity.write(
                 into: "\(directory)/node-\(identity.configuration.node)/identity", files)

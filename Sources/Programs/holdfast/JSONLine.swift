@@ -1,4 +1,4 @@
-import Documents
+import Formats
 
 /// One value as a line of JSON, its members in the order of their names.
 enum JSONLine {

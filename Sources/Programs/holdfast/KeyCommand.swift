@@ -35,7 +35,7 @@ struct KeyCommand {
         parser: OptionParser(
             flags: KeyCommand.flags, values: KeyCommand.values + MasterKeyCommand.values,
             lists: KeyCommand.lists, operands: 1...100, operandName: "list|create|revoke|…"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             if MasterKeyCommand.verbs.contains(options.operands[0]) {
                 for name in KeyCommand.flags + KeyCommand.values + KeyCommand.lists
                 where options.isGiven(name) {
@@ -94,13 +94,13 @@ struct KeyCommand {
     private let directory: String
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let name = options.operands[0]
         guard Self.verbs.contains(name) else {
             let verbs = (Self.verbs + MasterKeyCommand.verbs).joined(separator: ", ")
             throw .usage("key \(name): there are \(verbs)")
         }
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let sources = SettingSources(
                 options: options, variables: ProgramEnvironment.variables)
             self.directory = try sources.require("dir").value
@@ -119,7 +119,7 @@ struct KeyCommand {
 
     private static func verb(
         _ name: String, _ options: ParsedOptions
-    ) throws(CommandFault) -> Verb {
+    ) throws(CommandError) -> Verb {
         let words = options.operands.dropFirst()
         if name == "list" || name == "rotate-links" {
             guard words.isEmpty else { throw .usage("key \(name) takes no more words") }
@@ -151,18 +151,18 @@ struct KeyCommand {
         }
     }
 
-    private static func owner(_ text: String) throws(CommandFault) -> OwnerID {
+    private static func owner(_ text: String) throws(CommandError) -> OwnerID {
         guard let owner = OwnerID(text) else {
             throw .usage("an owner's name is 1 to 64 visible ASCII characters, without blanks")
         }
         return owner
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         let (directory, files, now) = (self.directory, environment.files, environment.wallClock)
-        do throws(OperatorFault) {
+        do throws(OperatorError) {
             let identity = try await environment.blocking(.disk) {
-                () throws(OperatorFault) -> OperatorIdentity in
+                () throws(OperatorError) -> OperatorIdentity in
                 try OperatorIdentity(clusterDirectory: directory, now: now, files)
             }
             let cluster = try ClusterOperator(identity, in: environment)
@@ -189,15 +189,15 @@ struct KeyCommand {
 
     private func publicKey(
         in file: String, _ environment: RealEnvironment
-    ) async throws(OperatorFault) -> SignerPublicKey {
+    ) async throws(OperatorError) -> SignerPublicKey {
         let files = environment.files
         let text: String
-        do throws(FileFault) {
-            text = try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            text = try await environment.blocking(.disk) { () throws(FileError) in
                 String(decoding: try files.contents(of: file), as: UTF8.self)
             }
         } catch { throw .unreadable(path: file, "\(error)") }
-        do throws(SignerKeyFault) { return try SignerPublicKey(pem: text) } catch {
+        do throws(SignerKeyError) { return try SignerPublicKey(pem: text) } catch {
             let reason =
                 switch error {
                 case .isPrivate:

@@ -31,13 +31,13 @@ struct LayoutCommand {
         verbs: ["show", "plan", "apply"],
         parser: OptionParser(
             values: ["dir"], operands: 1...1, operandName: "show|plan|apply"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await LayoutCommand(options).run(in: environment)
             return 0
         })
 
     /// How long the command waits for copies. The cluster makes them even after that.
-    private static let patience: Duration = .seconds(3_600)
+    private static let timeout: Duration = .seconds(3_600)
 
     private enum Verb: String {
         case show
@@ -48,9 +48,9 @@ struct LayoutCommand {
     private let verb: Verb
     private let directory: String
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(options: options)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             self.directory = try sources.require("dir").value
         } catch { throw .settings(error) }
         guard let verb = Verb(rawValue: options.operands[0]) else {
@@ -59,11 +59,11 @@ struct LayoutCommand {
         self.verb = verb
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         let (directory, files) = (self.directory, environment.files)
         let now = environment.wallClock
-        do throws(OperatorFault) {
-            let identity = try await environment.blocking(.disk) { () throws(OperatorFault) in
+        do throws(OperatorError) {
+            let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
                 try OperatorIdentity(clusterDirectory: directory, now: now, files)
             }
             let cluster = try ClusterOperator(identity, in: environment)
@@ -73,7 +73,7 @@ struct LayoutCommand {
             }
             Self.say(lines)
             guard self.verb == .apply else { return }
-            let isDone = try await cluster.apply(next, by: environment.now + Self.patience) {
+            let isDone = try await cluster.apply(next, by: environment.now + Self.timeout) {
                 Self.say([$0])
             }
             guard isDone else {

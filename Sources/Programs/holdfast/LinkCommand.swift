@@ -5,7 +5,7 @@ import Settings
 
 enum LinkCommand {
     static let subcommand = Subcommand(
-        name: "link", summary: "share files with people, or with all who have a URL",
+        name: "link", summary: "share files with users, or with all who have a URL",
         help: """
             holdfast link [create] BUCKET/KEY    prints a URL that needs no access key
             holdfast link show URL [--json]      shows what it allows, and if it is valid
@@ -33,7 +33,7 @@ enum LinkCommand {
             values: ["expires", "starts", "method", "network", "max-mib", "count", "bucket"]
                 + DriveLinkCommand.ownOptions,
             operands: 1...3, operandName: "PATH"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             switch options.operands[0] {
             case "show":
                 return try await LinkCommand.show(
@@ -47,7 +47,7 @@ enum LinkCommand {
 
     static func create(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         if let drives = client.drives {
             return try await DriveLinkCommand(options).run(drives, options, environment)
@@ -62,7 +62,7 @@ enum LinkCommand {
             throw .usage("--\(name) belongs to \(name == "all" ? "revoke" : "show")")
         }
         let (wanted, count) = try LinkOptions.read(options)
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let links =
                 if let count {
                     try await client.links.create(wanted, count: count)
@@ -78,10 +78,10 @@ enum LinkCommand {
         } catch { throw .transfer(error) }
     }
 
-    /// Tells the person if a new link opens nothing.
+    /// Tells the user if a new link opens nothing.
     private static func checkTarget(
         of link: SignedLink, _ path: RemotePath, _ client: FileClient
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         guard try await client.objects.facts(path) != nil else {
             // A link may be made before its object, but a mistyped name is more likely.
             return ErrorLine.note("there is no \(path) yet; the link opens it once there is")
@@ -99,7 +99,7 @@ enum LinkCommand {
     }
 
     /// The URL after the verb.
-    static func url(_ options: ParsedOptions) throws(CommandFault) -> GivenURL {
+    static func url(_ options: ParsedOptions) throws(CommandError) -> GivenURL {
         let verb = options.operands[0]
         guard options.operands.count == 2 else { throw .usage("link \(verb) takes one URL") }
         for name in LinkOptions.names + DriveLinkCommand.ownOptions
@@ -109,7 +109,7 @@ enum LinkCommand {
         }
         let text = options.operands[1]
         if let signed = CloudFrontURL(text) { return .signed(signed) }
-        do throws(LinkURL.Fault) { return .own(try LinkURL(text)) } catch {
+        do throws(LinkURL.Failure) { return .own(try LinkURL(text)) } catch {
             guard text.contains("/s/") else { throw .usage("\(error)") }
             throw .usage(
                 "this link leads into a drive: holdfast link PATH --list shows the links of a file or "
@@ -119,12 +119,12 @@ enum LinkCommand {
 
     static func revoke(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) {
+    ) async throws(CommandError) {
         if options.isGiven("json") { throw .usage("--json belongs to show") }
         guard options.flag("all") else {
             let url = try Self.url(options)
             let links = try await Self.ownedLinks(options, environment)
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 switch url {
                 case .own(let url): try await links.revoke(url)
                 case .signed(let url): try await links.revoke(url)
@@ -139,7 +139,7 @@ enum LinkCommand {
             throw .usage("\(path) is no bucket; all links are those of one")
         }
         let links = try await Self.ownedLinks(options, environment)
-        do throws(FileClientFault) { try await links.revokeAll(into: path.bucket) } catch {
+        do throws(FileClientError) { try await links.revokeAll(into: path.bucket) } catch {
             throw .transfer(error)
         }
         Terminal.write(
@@ -151,7 +151,7 @@ enum LinkCommand {
     /// For changes to links into buckets, which edges accept only from an access key.
     private static func ownedLinks(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> LinkClient {
+    ) async throws(CommandError) -> LinkClient {
         let client = try await ClientCommand.client(options, environment)
         guard client.drives == nil else {
             throw .usage(
@@ -172,7 +172,7 @@ enum LinkCommand {
     /// Returns exit status 5 if the link is not valid.
     static func show(
         _ url: GivenURL, _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         if options.isGiven("all") { throw .usage("--all belongs to revoke") }
         let now = environment.wallClock
         var edge: EdgeAddress?
@@ -181,7 +181,7 @@ enum LinkCommand {
         let client = try await ClientCommand.client(options, environment, edge: edge)
         let facts: LinkFacts
         let standing: LinkStanding
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             switch url {
             case .own(let url):
                 facts = LinkFacts(url, now: now)
@@ -242,10 +242,10 @@ enum LinkOptions {
     ]
 
     /// The terms of the link, and the number of links if there are several.
-    static func read(_ options: ParsedOptions) throws(CommandFault) -> (LinkTerms, Int?) {
+    static func read(_ options: ParsedOptions) throws(CommandError) -> (LinkTerms, Int?) {
         let (path, count) = try Self.target(options)
         var wanted = LinkTerms(path, expiresInSeconds: Self.standardExpirySeconds)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let sources = SettingSources(options: options)
             if let seconds = try sources.seconds("expires", in: LinkTerms.expiresRange) {
                 wanted.expiresInSeconds = seconds
@@ -276,7 +276,7 @@ enum LinkOptions {
 
     private static func target(
         _ options: ParsedOptions
-    ) throws(CommandFault) -> (RemotePath, Int?) {
+    ) throws(CommandError) -> (RemotePath, Int?) {
         var words = options.operands[...]
         if words.first == "create", words.count > 1 { words.removeFirst() }
         guard options.flag("list") else {
@@ -284,7 +284,7 @@ enum LinkOptions {
                 throw .usage("\(options.operands.last ?? "") is one word too many")
             }
             guard !options.isGiven("bucket") else { throw .usage("--bucket belongs to --list") }
-            let count = try options.value("count").map { text throws(CommandFault) in
+            let count = try options.value("count").map { text throws(CommandError) in
                 try Self.count(text)
             }
             return (try ClientCommand.path(word), count)
@@ -299,9 +299,9 @@ enum LinkOptions {
         return (path, try Self.count(number))
     }
 
-    private static func count(_ text: String) throws(CommandFault) -> Int {
-        guard let count = Int(text), (1...LinkTerms.mostLinks).contains(count) else {
-            throw .usage("\(text) is not a number of links from 1 to \(LinkTerms.mostLinks)")
+    private static func count(_ text: String) throws(CommandError) -> Int {
+        guard let count = Int(text), (1...LinkTerms.maxLinks).contains(count) else {
+            throw .usage("\(text) is not a number of links from 1 to \(LinkTerms.maxLinks)")
         }
         return count
     }

@@ -22,18 +22,18 @@ enum ListCommand {
         parser: ClientCommand.parser(
             flags: ["recursive", "human", "json"], operands: 0...1,
             operandName: "BUCKET[/PREFIX]"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let path = try await ClientCommand.paths(options.operands, client).first
             let list = ObjectList(isJSON: options.flag("json"), isHuman: options.flag("human"))
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let isWritten: Bool
                 if let path {
                     isWritten = try await list.show(
                         path, client, delimiter: options.flag("recursive") ? nil : "/")
                 } else {
                     let buckets = try await client.objects.buckets()
-                    // Drives that the person has inherited are among their buckets.
+                    // Drives that the user has inherited are among their buckets.
                     let places = try await (client.drives?.sharedPlaces() ?? []).filter { place in
                         !buckets.contains { $0.name == place.path }
                     }
@@ -41,7 +41,7 @@ enum ListCommand {
                 }
                 return isWritten ? ExitStatus.done : ExitStatus.failed
             } catch {
-                throw CommandFault.transfer(error)
+                throw CommandError.transfer(error)
             }
         })
 }
@@ -110,7 +110,7 @@ private struct ObjectList {
 
     func show(
         _ path: RemotePath, _ client: FileClient, delimiter: String?
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         var token: String?
         repeat {
             let page = try await client.objects.list(path, delimiter: delimiter, after: token)

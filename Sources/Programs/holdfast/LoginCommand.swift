@@ -4,7 +4,7 @@ import IORuntime
 import Primitives
 import Settings
 
-/// `holdfast login`: signs a person in on this machine.
+/// `holdfast login`: signs a user in on this machine.
 enum LoginCommand {
     static let subcommand = Subcommand(
         name: "login", summary: "sign in and out, to use your drive",
@@ -33,7 +33,7 @@ enum LoginCommand {
         parser: OptionParser(
             values: ["username", "password-file", "code", "ca"], operands: 0...1,
             operandName: "URL"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let edges = try Self.edges(options)
             guard let username = options.value("username") else {
                 throw .usage("--username is missing")
@@ -49,15 +49,15 @@ enum LoginCommand {
             }
             let security = try ClientCommand.security(
                 edges.first(where: \.isSecure) ?? edges[0], authorities: authorities)
-            func token(code: String?) async throws(FileClientFault) -> String {
+            func token(code: String?) async throws(FileClientError) -> String {
                 try await SignIn.token(
                     for: username, password: password, code: code, label: "command line", at: edges,
                     environment, loop: environment.loops[0], security: security)
             }
             let session: String
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let code = options.value("code")
-                do throws(FileClientFault) { session = try await token(code: code) } catch {
+                do throws(FileClientError) { session = try await token(code: code) } catch {
                     guard code == nil, SignIn.asksForCode(error),
                         let typed = await Self.secret("code: ", environment)
                     else { throw error }
@@ -65,7 +65,7 @@ enum LoginCommand {
                 }
             } catch { throw .transfer(error) }
             let list = edges.map(\.description).joined(separator: ",")
-            var lines = ["edges = \(list)", "person = \(username)", "token = \(session)"]
+            var lines = ["edges = \(list)", "user = \(username)", "token = \(session)"]
             if let ca = options.value("ca") { lines.append("ca = \(ca)") }
             try await Self.write(lines, to: file, environment)
             Terminal.write("signed in as \(username)\n", to: .output)
@@ -81,17 +81,17 @@ enum LoginCommand {
 
             """,
         parser: ClientCommand.parser(operands: 0...0, operandName: ""),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let drives = try await ClientCommand.drives(options, environment, for: "logout")
             let files = environment.files
-            do throws(FileClientFault) { try await drives.signOut() } catch {
+            do throws(FileClientError) { try await drives.signOut() } catch {
                 throw .transfer(error)
             }
             guard let file = ClientSettings.sessionFile(ProgramEnvironment.variables) else {
                 return ExitStatus.done
             }
-            do throws(FileFault) {
-                try await environment.blocking(.disk) { () throws(FileFault) in
+            do throws(FileError) {
+                try await environment.blocking(.disk) { () throws(FileError) in
                     if try files.status(file) != nil { try files.remove(file) }
                 }
             } catch { throw .failed("\(error)") }
@@ -99,7 +99,7 @@ enum LoginCommand {
         })
 
     /// The edges on the command line, or those of the environment.
-    private static func edges(_ options: ParsedOptions) throws(CommandFault) -> [EdgeAddress] {
+    private static func edges(_ options: ParsedOptions) throws(CommandError) -> [EdgeAddress] {
         let variable = SettingSources.variable(for: "edges")
         guard let text = options.operands.first ?? ProgramEnvironment.variables[variable],
             !text.isEmpty
@@ -111,13 +111,13 @@ enum LoginCommand {
             }
             if !edges.contains(edge) { edges.append(edge) }
         }
-        guard (1...FileClientOptions.mostEdges).contains(edges.count) else {
-            throw .usage("give 1 to \(FileClientOptions.mostEdges) edges")
+        guard (1...FileClientOptions.maxEdges).contains(edges.count) else {
+            throw .usage("give 1 to \(FileClientOptions.maxEdges) edges")
         }
         return edges
     }
 
-    /// What a person types at the terminal; nil without one.
+    /// What a user types at the terminal; nil without one.
     static func secret(_ prompt: String, _ environment: RealEnvironment) async -> String? {
         let typed = await environment.blocking(.disk) { Terminal.readSecret(prompt: prompt) }
         return typed?.split(whereSeparator: \.isNewline).first.map(String.init)
@@ -125,7 +125,7 @@ enum LoginCommand {
 
     private static func password(
         _ options: ParsedOptions, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> String {
+    ) async throws(CommandError) -> String {
         let inFile = try await ClientCommand.firstLine(
             ofFile: "password-file", options, environment)
         if let inFile { return inFile }
@@ -138,12 +138,12 @@ enum LoginCommand {
     /// The file can be read by its owner alone.
     private static func write(
         _ lines: [String], to path: String, _ environment: RealEnvironment
-    ) async throws(CommandFault) {
+    ) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         let files = environment.files
         let text = lines.map { $0 + "\n" }.joined()
-        do throws(FileFault) {
-            try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
                 let folder = path.splitBytes(separator: "/").dropLast().map { "/" + $0 }.joined()
                 try files.makeDirectory(folder)
                 try files.replace(path, with: Array(text.utf8))

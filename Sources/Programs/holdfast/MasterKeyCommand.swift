@@ -44,7 +44,7 @@ struct MasterKeyCommand {
     private let key: MasterKeyID?
     private let options: ParsedOptions
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         guard let verb = Verb(rawValue: options.operands[0]) else {
             throw .usage(
                 "key \(options.operands[0]): there are list-master, rotate-master and drop-master")
@@ -67,17 +67,17 @@ struct MasterKeyCommand {
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         switch self.verb {
         case .list:
             let keys = try await self.change(in: environment) {
-                files, _ throws(MasterKeyFilesFault) in files.keys
+                files, _ throws(MasterKeyFilesError) in files.keys
             }
             Terminal.write(keys.map { "\($0.id)\n" }.joined(), to: .output)
         case .rotateMaster:
             let (rotation, count) = try await self.change(in: environment) {
-                files, system throws(MasterKeyFilesFault) in
+                files, system throws(MasterKeyFilesError) in
                 let rotation = try files.rotate(randomness: environment.randomBytes, system)
                 return (rotation, files.paths.count)
             }
@@ -92,7 +92,7 @@ struct MasterKeyCommand {
         case .dropMaster:
             guard let key = self.key else { brokenInvariant("drop-master comes with a key") }
             try await self.checkIsRetired(key, environment)
-            try await self.change(in: environment) { files, system throws(MasterKeyFilesFault) in
+            try await self.change(in: environment) { files, system throws(MasterKeyFilesError) in
                 try files.drop(key, system)
             }
             Terminal.write("dropped key \(key)\n", to: .output)
@@ -102,12 +102,12 @@ struct MasterKeyCommand {
     private func change<Value: Sendable>(
         in environment: RealEnvironment,
         _ work:
-            @escaping @Sendable (inout MasterKeyFiles, any FileSystem) throws(MasterKeyFilesFault)
+            @escaping @Sendable (inout MasterKeyFiles, any FileSystem) throws(MasterKeyFilesError)
             -> Value
-    ) async throws(CommandFault) -> Value {
+    ) async throws(CommandError) -> Value {
         let (directories, system) = (self.directories, environment.files)
-        do throws(MasterKeyFilesFault) {
-            return try await environment.blocking(.disk) { () throws(MasterKeyFilesFault) in
+        do throws(MasterKeyFilesError) {
+            return try await environment.blocking(.disk) { () throws(MasterKeyFilesError) in
                 var files = try MasterKeyFiles(identityDirectories: directories, system)
                 return try work(&files, system)
             }
@@ -118,11 +118,11 @@ struct MasterKeyCommand {
     /// lags, because group 0 retires a key permanently.
     private func checkIsRetired(
         _ key: MasterKeyID, _ environment: RealEnvironment
-    ) async throws(CommandFault) {
+    ) async throws(CommandError) {
         let addresses: [SocketAddress]
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let (options, files) = (self.options, environment.files)
-            addresses = try await environment.blocking(.disk) { () throws(SettingsFault) in
+            addresses = try await environment.blocking(.disk) { () throws(SettingsError) in
                 try ClientSettings.adminAddresses(
                     options, variables: ProgramEnvironment.variables, files: files)
             }

@@ -39,7 +39,7 @@ struct MembershipCommand {
     static let values = ["dir", "zone", "host", "base-port", "accept-loss"]
     private static let basePortRange = 1024...65_000
     /// How long the command waits for a drain. The drain continues after that.
-    private static let drainPatience: Duration = .seconds(600)
+    private static let drainTimeout: Duration = .seconds(600)
 
     private enum Verb: String {
         case list
@@ -57,14 +57,14 @@ struct MembershipCommand {
     private let acceptedLoss: Int
     private let mayLeaveTwo: Bool
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         guard let verb = Verb(rawValue: options.operands[0]) else {
             throw .usage(
                 "node \(options.operands[0]): there are add, drain, undrain, remove and list")
         }
         self.verb = verb
         let sources = SettingSources(options: options)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             self.directory = try sources.require("dir").value
             self.wish = JoiningNode.Wish(
                 zone: options.value("zone"), host: options.value("host"),
@@ -92,12 +92,12 @@ struct MembershipCommand {
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         let (directory, files, now) = (self.directory, environment.files, environment.wallClock)
-        do throws(OperatorFault) {
+        do throws(OperatorError) {
             let identity = try await environment.blocking(.disk) {
-                () throws(OperatorFault) -> OperatorIdentity in
+                () throws(OperatorError) -> OperatorIdentity in
                 try OperatorIdentity(clusterDirectory: directory, now: now, files)
             }
             let cluster = try ClusterOperator(identity, in: environment)
@@ -119,17 +119,17 @@ struct MembershipCommand {
 
     private func add(
         to cluster: ClusterOperator, _ identity: OperatorIdentity, _ environment: RealEnvironment
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let (directory, files, wish) = (self.directory, environment.files, self.wish)
         let joining = try await environment.blocking(.disk) {
-            () throws(OperatorFault) -> JoiningNode in
+            () throws(OperatorError) -> JoiningNode in
             try JoiningNode(identity, clusterDirectory: directory, wish: wish, files)
         }
         let made = try await cluster.add(joining)
         let node = made.configuration.node
         let target = joining.identityDirectory(of: node)
-        do throws(FileFault) {
-            try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
                 try made.write(into: target, files)
             }
         } catch {
@@ -146,19 +146,19 @@ struct MembershipCommand {
     /// Updates the list of nodes in the file that shells source.
     private func nameNodes(
         removed: Set<NodeID>, _ environment: RealEnvironment
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let (directory, files) = (self.directory, environment.files)
-        try await environment.blocking(.disk) { () throws(OperatorFault) in
+        try await environment.blocking(.disk) { () throws(OperatorError) in
             try ShellVariables.update(clusterDirectory: directory, without: removed, files)
         }
     }
 
     private func drain(
         _ node: NodeID, _ cluster: ClusterOperator, _ environment: RealEnvironment
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         try await cluster.beginDrain(of: node, mayLeaveTwo: self.mayLeaveTwo)
         let isDone = try await cluster.awaitDrain(
-            of: node, by: environment.now + Self.drainPatience
+            of: node, by: environment.now + Self.drainTimeout
         ) { Self.say("node \(node) \($0)") }
         guard isDone else {
             throw .refused(
@@ -168,7 +168,7 @@ struct MembershipCommand {
         Self.say("node \(node) is drained: it votes nowhere, and others hold its chunks")
     }
 
-    private func list(_ cluster: ClusterOperator) async throws(OperatorFault) {
+    private func list(_ cluster: ClusterOperator) async throws(OperatorError) {
         for standing in try await cluster.standings() { Self.say(standing.description) }
     }
 

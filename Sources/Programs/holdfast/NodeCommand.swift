@@ -43,7 +43,7 @@ struct NodeCommand {
                 + NodeOptions.deletionSettings + NodeOptions.repairSettings,
             operands: 0...2, operandName: "add|drain|undrain|remove|list"),
         loopCount: { NodeCommand.loopCount($0) },
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             if options.operands.isEmpty {
                 for name in MembershipCommand.values + MembershipCommand.flags
                 where options.isGiven(name) {
@@ -68,10 +68,10 @@ struct NodeCommand {
 
     private let options: NodeOptions
 
-    init(_ parsed: ParsedOptions) throws(CommandFault) {
+    init(_ parsed: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(
             options: parsed, variables: ProgramEnvironment.variables)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             var options = NodeOptions(
                 identityDirectory: try sources.require("identity").value,
                 dataDirectory: try sources.require("data").value)
@@ -90,7 +90,7 @@ struct NodeCommand {
             try options.readRepairSettings(sources)
             if let level = sources.find("log-level") {
                 guard let known = LogLevel.allCases.first(where: { $0.name == level.value }) else {
-                    throw SettingsFault.malformed(
+                    throw SettingsError.malformed(
                         level.origin, value: level.value, wanted: "debug, info, warning or error")
                 }
                 options.logLevel = known
@@ -102,7 +102,7 @@ struct NodeCommand {
     /// Reads how much disk space stays free for metadata and deletes.
     private static func setSpace(
         in options: inout NodeOptions, from sources: SettingSources
-    ) throws(SettingsFault) {
+    ) throws(SettingsError) {
         if let mebibytes = try sources.number("low-space-mib", in: Self.lowSpaceRange) {
             options.lowSpaceBytes = UInt64(mebibytes) << 20
         }
@@ -112,7 +112,7 @@ struct NodeCommand {
         if let mebibytes = try sources.number("reserve-mib", in: Self.reserveRange) {
             options.reserveBytes = UInt64(mebibytes) << 20
         }
-        let least = options.leastReserveBytes
+        let least = options.minReserveBytes
         guard options.reserveBytes >= least else {
             throw .malformed(
                 sources.find("reserve-mib")?.origin ?? "the reserve when not given",
@@ -138,11 +138,11 @@ struct NodeCommand {
     }
 
     /// Returns after the node has shut down.
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         ProgramEnvironment.keepNewFilesPrivate()
         ResourceLimits.raiseDescriptorLimit()
         let signals: SignalStream
-        do throws(StreamFault) {
+        do throws(StreamError) {
             signals = try await environment.catchSignals([.terminate, .interrupt])
         } catch { throw .failed("signals cannot be caught: \(error)") }
         defer { signals.close() }
@@ -161,17 +161,17 @@ struct NodeCommand {
         await end.finished()
     }
 
-    private func start(in environment: RealEnvironment) async throws(CommandFault) -> Node {
+    private func start(in environment: RealEnvironment) async throws(CommandError) -> Node {
         let files = environment.files
         let directory = self.options.identityDirectory
-        do throws(NodeFault) {
+        do throws(NodeError) {
             let identity = try await environment.blocking(.disk) {
-                () throws(NodeFault) -> NodeIdentity in
+                () throws(NodeError) -> NodeIdentity in
                 try NodeIdentity.read(directory, files)
             }
             let security: NodeSecurity
-            do throws(CertificateFault) { security = try NodeSecurity(identity) } catch {
-                throw NodeFault.identity(path: directory, reason: "\(error)")
+            do throws(CertificateError) { security = try NodeSecurity(identity) } catch {
+                throw NodeError.identity(path: directory, reason: "\(error)")
             }
             return try await Node.start(
                 identity, self.options, security: security, in: environment,

@@ -17,7 +17,7 @@ final class ProgressDisplay: Sendable {
         var isBarShown = false
         var isEnded = false
         /// The first fault that was reported.
-        var fault: FileClientFault?
+        var error: FileClientError?
     }
 
     private static let barInterval: Duration = .milliseconds(200)
@@ -46,9 +46,9 @@ final class ProgressDisplay: Sendable {
     /// Shows an event about one file. With `--quiet`, shows only failures.
     func report(_ event: TransferEvent) {
         switch event {
-        case .failed(let fault):
-            self.state.withLock { $0.fault = $0.fault ?? fault }
-            self.say("error: \(fault)")
+        case .failed(let error):
+            self.state.withLock { $0.error = $0.error ?? error }
+            self.say("error: \(error)")
         case .skipped(let path, let kind):
             let what = kind == .symbolicLink ? "a symbolic link" : "not a file"
             if !self.isQuiet { self.say("skipped \(path): \(what)") }
@@ -80,7 +80,7 @@ final class ProgressDisplay: Sendable {
 
     /// The exit status of the program.
     var exitStatus: Int32 {
-        ExitStatus.of(self.progress.counts, first: self.state.withLock { $0.fault })
+        ExitStatus.of(self.progress.counts, first: self.state.withLock { $0.error })
     }
 
     /// Returns false after the end.

@@ -27,7 +27,7 @@ enum PutCommand {
             flags: ["quiet", "skip-same", "skip-unchanged", "verify"],
             lists: ClientCommand.filterOptions,
             operands: 2...Int.max, operandName: "SRC… BUCKET[/PREFIX]"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let destination = try await ClientCommand.path(options.operands.last ?? "", client)
             let sources = Array(options.operands.dropLast())
@@ -43,7 +43,7 @@ enum PutCommand {
             let display = ProgressDisplay(
                 "stored", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.running(client, environment, display) {
-                () async throws(FileClientFault) in
+                () async throws(FileClientError) in
                 try await client.put(
                     sources, to: destination, options: transfer, progress: progress,
                     report: display.report)
@@ -54,7 +54,7 @@ enum PutCommand {
     private static func putInput(
         _ object: RemotePath, _ options: ParsedOptions, _ client: FileClient,
         _ environment: RealEnvironment
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         guard !object.isBucket, !object.isFolder else {
             throw .usage("\(object): standard input has no name; give the whole BUCKET/KEY")
         }
@@ -66,10 +66,10 @@ enum PutCommand {
         let display = ProgressDisplay(
             "stored", progress, isQuiet: options.flag("quiet"), environment)
         try await ClientCommand.running(client, environment, display) {
-            () async throws(FileClientFault) in
+            () async throws(FileClientError) in
             try await client.objects.ensureBucket(of: object)
             try await client.put(
-                readingFrom: { (count) async throws(FileClientFault) in
+                readingFrom: { (count) async throws(FileClientError) in
                     let bytes = await environment.blocking(.disk) { Terminal.readInput(count) }
                     guard let bytes else { throw .unreadableInput }
                     return bytes

@@ -21,7 +21,7 @@ enum RemoveCommand {
         parser: ClientCommand.parser(
             flags: ["recursive", "versions", "quiet"], operands: 1...Int.max,
             operandName: "BUCKET/KEY"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             let progress = TransferProgress(searches: paths.count)
@@ -31,17 +31,17 @@ enum RemoveCommand {
             }
             guard options.flag("recursive") else {
                 guard !removesVersions else { throw .usage("--versions wants --recursive") }
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     for path in paths { try await client.objects.removeOne(path) }
                 } catch {
-                    throw CommandFault.transfer(error)
+                    throw CommandError.transfer(error)
                 }
                 return 0
             }
             let display = ProgressDisplay(
                 "removed", progress, isQuiet: options.flag("quiet"), environment)
             try await ClientCommand.running(client, environment, display) {
-                () async throws(FileClientFault) in
+                () async throws(FileClientError) in
                 for path in paths {
                     if removesVersions {
                         try await client.versions.remove(

@@ -4,24 +4,24 @@ import Settings
 
 struct ShareCommand {
     static let subcommand = Subcommand(
-        name: "share", summary: "share files with people, or with all who have a URL",
+        name: "share", summary: "share files with users, or with all who have a URL",
         help: """
             holdfast share PATH [--json]
             holdfast share PATH --with NAME [--role viewer|uploader|editor|manager]
             holdfast share PATH --revoke NAME
             holdfast share --with-me|--by-me [--json]
 
-            Without options, shows who has access to a file or folder of your drive: person,
+            Without options, shows who has access to a file or folder of your drive: user,
             role, since when (UTC), and the folder through which they have it. A role is
-            valid for everything in a folder. To share with people who have no account, see
+            valid for everything in a folder. To share with users who have no account, see
             holdfast link --help
 
-              --with NAME        give a person or a team a role, or another one:
+              --with NAME        give a user or a team a role, or another one:
                                  viewer    reads (the default)
                                  uploader  adds files to a folder, and sees nothing
                                  editor    reads, writes, deletes and restores
                                  manager   also shares and deletes permanently
-              --revoke NAME      take the role of a person or a team away
+              --revoke NAME      take the role of a user or a team away
               --with-me          show what others share with you
               --by-me            show what you share with others
               --json             print one JSON object per line; see holdfast help json
@@ -31,7 +31,7 @@ struct ShareCommand {
         parser: ClientCommand.parser(
             flags: ["with-me", "by-me", "json"], values: ["with", "role", "revoke"],
             operands: 0...1, operandName: "PATH"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let command = try ShareCommand(options)
             let drives = try await ClientCommand.drives(options, environment, for: "share")
             return try await command.run(drives)
@@ -48,7 +48,7 @@ struct ShareCommand {
     private let action: Action
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         self.isJSON = options.flag("json")
         let given = ["with", "revoke", "with-me", "by-me"].filter { options.isGiven($0) }
         guard given.count < 2 else {
@@ -68,10 +68,10 @@ struct ShareCommand {
         if self.isJSON, let option = given.first {
             throw .usage("--json does not belong to --\(option)")
         }
-        if let person = options.value("with") {
-            self.action = .share(path, with: person, try Self.role(options, usual: .viewer))
-        } else if let person = options.value("revoke") {
-            self.action = .revoke(path, from: person)
+        if let user = options.value("with") {
+            self.action = .share(path, with: user, try Self.role(options, usual: .viewer))
+        } else if let user = options.value("revoke") {
+            self.action = .revoke(path, from: user)
         } else {
             self.action = .show(path)
         }
@@ -80,7 +80,7 @@ struct ShareCommand {
     /// - Parameter usual: without the option.
     static func role(
         _ options: ParsedOptions, usual: ShareRole
-    ) throws(CommandFault) -> ShareRole {
+    ) throws(CommandError) -> ShareRole {
         guard let text = options.value("role") else { return usual }
         guard let role = ShareRole(rawValue: text) else {
             throw .usage("--role: \(text) is not viewer, uploader, editor or manager")
@@ -88,28 +88,28 @@ struct ShareCommand {
         return role
     }
 
-    func run(_ drives: DriveClient) async throws(CommandFault) -> Int32 {
-        do throws(FileClientFault) {
+    func run(_ drives: DriveClient) async throws(CommandError) -> Int32 {
+        do throws(FileClientError) {
             switch self.action {
             case .withMe: return self.write(try await drives.sharedWithMe())
             case .byMe: return self.write(try await drives.sharedByMe(), owner: nil)
             case .show(let path):
                 let file = try await drives.existing(path)
                 return self.write(try await drives.grants(on: file), owner: file.owner)
-            case .share(let path, let person, let role):
+            case .share(let path, let user, let role):
                 let file = try await drives.existing(path)
-                try await drives.share(file, with: person, as: role)
-                return Self.say("\(person) is now \(role) of \(file.path)")
-            case .revoke(let path, let person):
+                try await drives.share(file, with: user, as: role)
+                return Self.say("\(user) is now \(role) of \(file.path)")
+            case .revoke(let path, let user):
                 let file = try await drives.existing(path)
-                let left = try await drives.unshare(file, from: person)
+                let left = try await drives.unshare(file, from: user)
                 guard let other = left.first else {
-                    return Self.say("\(person) has no access to \(file.path)")
+                    return Self.say("\(user) has no access to \(file.path)")
                 }
                 ErrorLine.write(
-                    "\(person) still has access to \(file.path) as \(other.role) of "
+                    "\(user) still has access to \(file.path) as \(other.role) of "
                         + "\(other.shared.path): holdfast share \(other.shared.path) --revoke "
-                        + person)
+                        + user)
                 return ExitStatus.failed
             }
         } catch { throw .transfer(error) }
@@ -123,7 +123,7 @@ struct ShareCommand {
     // MARK: - Lists
 
     private struct GrantLine: Encodable {
-        let person: String
+        let user: String
         let role: String
         let path: String?
         let granted: String?
@@ -134,18 +134,18 @@ struct ShareCommand {
     private func write(_ grants: [FileGrant], owner: String?) -> Int32 {
         var lines =
             owner.map {
-                [GrantLine(person: $0, role: "owner", path: nil, granted: nil, grantedBy: nil)]
+                [GrantLine(user: $0, role: "owner", path: nil, granted: nil, grantedBy: nil)]
             } ?? []
         lines += grants.map {
             GrantLine(
-                person: $0.person, role: $0.role, path: $0.shared.path, granted: $0.granted,
+                user: $0.user, role: $0.role, path: $0.shared.path, granted: $0.granted,
                 grantedBy: $0.grantedBy)
         }
         return self.write(lines) { line in
             guard let path = line.path, let granted = line.granted else {
-                return [line.person, line.role]
+                return [line.user, line.role]
             }
-            return [line.person, line.role, ListTime.text(granted), path]
+            return [line.user, line.role, ListTime.text(granted), path]
         }
     }
 

@@ -30,13 +30,13 @@ struct SlotsCommand {
         verbs: ["show", "move"],
         parser: OptionParser(
             values: ["dir", "from", "to", "group"], operands: 1...1, operandName: "show|move"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await SlotsCommand(options).run(in: environment)
             return 0
         })
 
     /// How long the command waits for a move. The move continues after that.
-    private static let movePatience: Duration = .seconds(3_600)
+    private static let moveTimeout: Duration = .seconds(3_600)
 
     private enum Verb {
         case show
@@ -46,11 +46,11 @@ struct SlotsCommand {
     private let verb: Verb
     private let directory: String
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let sources = SettingSources(options: options)
         let slots = 0...Slot.count - 1
         let (first, last, group): (Int?, Int?, Int?)
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             self.directory = try sources.require("dir").value
             first = try sources.number("from", in: slots)
             last = try sources.number("to", in: slots)
@@ -73,11 +73,11 @@ struct SlotsCommand {
         }
     }
 
-    func run(in environment: RealEnvironment) async throws(CommandFault) {
+    func run(in environment: RealEnvironment) async throws(CommandError) {
         let (directory, files) = (self.directory, environment.files)
         let now = environment.wallClock
-        do throws(OperatorFault) {
-            let identity = try await environment.blocking(.disk) { () throws(OperatorFault) in
+        do throws(OperatorError) {
+            let identity = try await environment.blocking(.disk) { () throws(OperatorError) in
                 try OperatorIdentity(clusterDirectory: directory, now: now, files)
             }
             let cluster = try ClusterOperator(identity, in: environment)
@@ -88,7 +88,7 @@ struct SlotsCommand {
             case .move(let first, let last, let group):
                 let areThere = try await cluster.moveSlots(
                     from: first, through: last, to: group,
-                    by: environment.now + Self.movePatience
+                    by: environment.now + Self.moveTimeout
                 ) { Terminal.write($0 + "\n", to: .output) }
                 guard areThere else {
                     throw .refused(

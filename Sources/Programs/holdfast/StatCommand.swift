@@ -17,19 +17,19 @@ enum StatCommand {
             """,
         parser: ClientCommand.parser(
             flags: ["json"], operands: 1...Int.max, operandName: "BUCKET[/KEY]"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let paths = try await ClientCommand.paths(options.operands, client)
             var status = ExitStatus.done
             for (number, path) in paths.enumerated() {
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     let isJSON = options.flag("json")
                     let shown = try await StatText.of(path, client, isJSON: isJSON)
                     let text = number > 0 && !isJSON ? "\n" + shown : shown
                     guard Terminal.write(text, to: .output) else { return ExitStatus.failed }
                 } catch {
                     guard ExitStatus.of(error) == ExitStatus.notFound else {
-                        throw CommandFault.transfer(error)
+                        throw CommandError.transfer(error)
                     }
                     ErrorLine.write("\(error)")
                     status = ExitStatus.notFound
@@ -49,7 +49,7 @@ private enum StatText {
         let contentType: String?
         let sha256: String?
         let checksums: [String: String]
-        let fields: [String: String]
+        let headers: [String: String]
     }
 
     private struct Folder: Encodable {
@@ -82,7 +82,7 @@ private enum StatText {
 
     static func of(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientFault) -> String {
+    ) async throws(FileClientError) -> String {
         if path.home == .sharedDrive, let folder = try await client.drives?.find(path.description),
             folder.isFolder
         {
@@ -102,12 +102,12 @@ private enum StatText {
                 lastModified: facts.lastModified, etag: facts.etag,
                 contentType: facts.contentType, sha256: facts.sha256,
                 checksums: Dictionary(facts.checksums.map { ($0.algorithm, $0.value) }) { $1 },
-                fields: Dictionary(facts.fields.map { ($0.name, $0.value) }) { $1 }))
+                headers: Dictionary(facts.headers.map { ($0.name, $0.value) }) { $1 }))
     }
 
     private static func bucket(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientFault) -> String {
+    ) async throws(FileClientError) -> String {
         guard
             let found = try await client.objects.buckets().first(where: { $0.name == path.bucket })
         else { throw .nothingThere(path) }
@@ -131,7 +131,7 @@ private enum StatText {
             // S3 writes checksums in Base64; the one above is hexadecimal.
             rows.append(("\(checksum.algorithm) (base64)", checksum.value))
         }
-        return Self.table(rows + facts.fields.map { ($0.name, $0.value) })
+        return Self.table(rows + facts.headers.map { ($0.name, $0.value) })
     }
 
     private static func table(_ rows: [(name: String, value: String)]) -> String {

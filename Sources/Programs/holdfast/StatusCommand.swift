@@ -20,11 +20,11 @@ enum StatusCommand {
 
             """,
         parser: OptionParser(flags: ["json"], values: ["admin", "config"]),
-        run: { options, environment async throws(CommandFault) in
-            do throws(SettingsFault) {
+        run: { options, environment async throws(CommandError) in
+            do throws(SettingsError) {
                 let files = environment.files
                 let addresses = try await environment.blocking(.disk) {
-                    () throws(SettingsFault) in
+                    () throws(SettingsError) in
                     try ClientSettings.adminAddresses(
                         options, variables: ProgramEnvironment.variables, files: files)
                 }
@@ -38,7 +38,7 @@ enum StatusCommand {
                 guard Terminal.write(text, to: .output) else { return 1 }
                 return table.allAnswered ? 0 : 1
             } catch {
-                throw CommandFault.settings(error)
+                throw CommandError.settings(error)
             }
         })
 }
@@ -53,7 +53,7 @@ private struct StatusLine: Encodable {
         self.address = asked.address.description
         switch asked.answer {
         case .success(let status): self.node = status
-        case .failure(let fault): self.error = "\(fault)"
+        case .failure(let error): self.error = "\(error)"
         }
     }
 }

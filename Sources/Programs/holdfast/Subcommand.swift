@@ -15,7 +15,7 @@ struct Subcommand: Sendable {
     /// The number of event loops, each with its thread.
     var loopCount: @Sendable (ParsedOptions) -> Int = { _ in 1 }
     /// Returns the exit status.
-    let run: @Sendable (ParsedOptions, RealEnvironment) async throws(CommandFault) -> Int32
+    let run: @Sendable (ParsedOptions, RealEnvironment) async throws(CommandError) -> Int32
 
     /// In the order of the list that `holdfast help` prints.
     static let all: [Subcommand] = [
@@ -40,7 +40,7 @@ struct Subcommand: Sendable {
         NodeCommand.subcommand,
         LayoutCommand.subcommand,
         KeyCommand.subcommand,
-        PersonCommand.subcommand,
+        UserCommand.subcommand,
         TeamCommand.subcommand,
         AuditCommand.subcommand,
         BackupCommand.subcommand,
@@ -64,23 +64,23 @@ enum ExitStatus {
     /// The status after a transfer of many files.
     ///
     /// - Parameter first: the first fault that was reported.
-    static func of(_ counts: TransferProgress.Counts, first: FileClientFault?) -> Int32 {
+    static func of(_ counts: TransferProgress.Counts, first: FileClientError?) -> Int32 {
         guard counts.filesFailed > 0 else { return Self.done }
         if counts.filesDone + counts.filesSame > 0 { return Self.someFailed }
         return first.map(Self.of) ?? Self.failed
     }
 
-    static func of(_ fault: FileClientFault) -> Int32 {
-        if case .noEdgeAnswered = fault { return Self.noEdge }
-        if case .nothingThere = fault { return Self.notFound }
-        if case .isFolder = fault { return Self.notFound }
-        if case .noSuchVersion = fault { return Self.notFound }
-        if case .nothingKept = fault { return Self.notFound }
-        if case .noSuchFile = fault { return Self.notFound }
-        if case .noSuchDrive = fault { return Self.notFound }
-        if case .notInTrash = fault { return Self.notFound }
-        if case .sessionEnded = fault { return Self.refused }
-        if case .refused(let refusal, _) = fault {
+    static func of(_ error: FileClientError) -> Int32 {
+        if case .noEdgeAnswered = error { return Self.noEdge }
+        if case .nothingThere = error { return Self.notFound }
+        if case .isFolder = error { return Self.notFound }
+        if case .noSuchVersion = error { return Self.notFound }
+        if case .nothingKept = error { return Self.notFound }
+        if case .noSuchFile = error { return Self.notFound }
+        if case .noSuchDrive = error { return Self.notFound }
+        if case .notInTrash = error { return Self.notFound }
+        if case .sessionEnded = error { return Self.refused }
+        if case .refused(let refusal, _) = error {
             if refusal.status == 404 { return Self.notFound }
             if refusal.status == 403 { return Self.refused }
         }
@@ -89,26 +89,26 @@ enum ExitStatus {
 }
 
 /// Why a command has failed.
-enum CommandFault: Error, CustomStringConvertible {
+enum CommandError: Error, CustomStringConvertible {
     /// The command line is wrong.
     case usage(String)
-    case settings(SettingsFault)
-    case transfer(FileClientFault)
+    case settings(SettingsError)
+    case transfer(FileClientError)
     /// Anything else, in words.
     case failed(String)
 
     var description: String {
         switch self {
         case .usage(let text), .failed(let text): text
-        case .settings(let fault): fault.description
-        case .transfer(let fault): fault.description
+        case .settings(let error): error.description
+        case .transfer(let error): error.description
         }
     }
 
     var exitStatus: Int32 {
         switch self {
         case .usage, .settings: ExitStatus.notUnderstood
-        case .transfer(let fault): ExitStatus.of(fault)
+        case .transfer(let error): ExitStatus.of(error)
         case .failed: ExitStatus.failed
         }
     }

@@ -2,15 +2,15 @@ import FileClient
 import IORuntime
 import Settings
 
-/// `holdfast team`: people who share drives.
+/// `holdfast team`: users who share drives.
 struct TeamCommand {
     static let subcommand = Subcommand(
-        name: "team", summary: PersonCommand.summary,
+        name: "team", summary: UserCommand.summary,
         help: """
             holdfast team list [--json]
             holdfast team members TEAM [--json]
-            holdfast team add TEAM PERSON [--role viewer|uploader|editor|manager]
-            holdfast team remove TEAM PERSON
+            holdfast team add TEAM USER [--role viewer|uploader|editor|manager]
+            holdfast team remove TEAM USER
             holdfast team create TEAM [--quota BYTES]
             holdfast team drive TEAM NAME [--quota BYTES]
             holdfast team delete TEAM --heir NAME | --heir nobody --yes
@@ -18,8 +18,8 @@ struct TeamCommand {
             A team has a drive of its name, which all members see in holdfast ls. Managers
             of the team choose the members. Only administrators create and delete teams.
 
-            add      gives a person a role in the team, or another one (editor)
-            remove   takes a person out of the team. Everybody may leave
+            add      gives a user a role in the team, or another one (editor)
+            remove   takes a user out of the team. Everybody may leave
             drive    gives the team another drive
             delete   deletes the team for good. Its drives go to NAME, or are deleted
 
@@ -33,10 +33,10 @@ struct TeamCommand {
         parser: ClientCommand.parser(
             flags: ["json", "yes"], values: ["role", "quota", "heir"], operands: 1...3,
             operandName: TeamCommand.verbs.joined(separator: "|")),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let command = try TeamCommand(options)
             let drives = try await ClientCommand.drives(options, environment, for: "team")
-            do throws(FileClientFault) { return try await command.run(drives) } catch {
+            do throws(FileClientError) { return try await command.run(drives) } catch {
                 throw .transfer(error)
             }
         })
@@ -57,7 +57,7 @@ struct TeamCommand {
     private let verb: Verb
     private let isJSON: Bool
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let name = options.operands[0]
         let names = options.operands.dropFirst()
         guard Self.verbs.contains(name) else {
@@ -72,7 +72,7 @@ struct TeamCommand {
         let wanted =
             switch name {
             case "list": ""
-            case "add", "remove": "TEAM PERSON"
+            case "add", "remove": "TEAM USER"
             case "drive": "TEAM NAME"
             default: "TEAM"
             }
@@ -87,29 +87,29 @@ struct TeamCommand {
         case "add":
             self.verb = .add(other, to: team, try ShareCommand.role(options, usual: .editor))
         case "remove": self.verb = .remove(other, from: team)
-        case "create": self.verb = .create(team, quotaBytes: try PersonCommand.quota(options))
+        case "create": self.verb = .create(team, quotaBytes: try UserCommand.quota(options))
         case "drive":
-            self.verb = .drive(other, of: team, quotaBytes: try PersonCommand.quota(options))
+            self.verb = .drive(other, of: team, quotaBytes: try UserCommand.quota(options))
         case "delete":
-            self.verb = .delete(team, heir: try PersonCommand.heir(options, of: "team delete"))
+            self.verb = .delete(team, heir: try UserCommand.heir(options, of: "team delete"))
         default: self.verb = .list
         }
     }
 
-    private func run(_ drives: DriveClient) async throws(FileClientFault) -> Int32 {
+    private func run(_ drives: DriveClient) async throws(FileClientError) -> Int32 {
         switch self.verb {
         case .list: return self.write(try await drives.teams())
         case .members(let team): return self.write(try await drives.team(team).members)
-        case .add(let person, let team, let role):
-            try await drives.setRole(role, of: person, inTeam: team)
-            return ShareCommand.say("\(person) is now \(role) in \(team)")
-        case .remove(let person, let team):
-            try await drives.removeMember(person, ofTeam: team)
-            return ShareCommand.say("\(person) is not in \(team)")
+        case .add(let user, let team, let role):
+            try await drives.setRole(role, of: user, inTeam: team)
+            return ShareCommand.say("\(user) is now \(role) in \(team)")
+        case .remove(let user, let team):
+            try await drives.removeMember(user, ofTeam: team)
+            return ShareCommand.say("\(user) is not in \(team)")
         case .create(let team, let quota):
             try await drives.createTeam(team, quotaBytes: quota)
             return ShareCommand.say(
-                "created the team \(team) and its drive; holdfast team add \(team) PERSON adds "
+                "created the team \(team) and its drive; holdfast team add \(team) USER adds "
                     + "members")
         case .drive(let name, let team, let quota):
             try await drives.createDrive(name, ofTeam: team, quotaBytes: quota)
@@ -131,7 +131,7 @@ struct TeamCommand {
     }
 
     private struct MemberLine: Encodable {
-        let person: String
+        let user: String
         let role: String
     }
 
@@ -143,15 +143,15 @@ struct TeamCommand {
                     Line(team: $0.name, created: $0.created, members: $0.members.count))
             }.joined()
             : ListedRows.text(
-                teams.map { [$0.name, $0.members.map(\.person).joined(separator: ", ")] })
+                teams.map { [$0.name, $0.members.map(\.user).joined(separator: ", ")] })
         return Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
     }
 
     private func write(_ members: [Team.Member]) -> Int32 {
         let text =
             self.isJSON
-            ? members.map { JSONLine.text(MemberLine(person: $0.person, role: $0.role)) }.joined()
-            : ListedRows.text(members.map { [$0.person, $0.role] })
+            ? members.map { JSONLine.text(MemberLine(user: $0.user, role: $0.role)) }.joined()
+            : ListedRows.text(members.map { [$0.user, $0.role] })
         return Terminal.write(text, to: .output) ? ExitStatus.done : ExitStatus.failed
     }
 }

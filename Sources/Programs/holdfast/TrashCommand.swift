@@ -12,7 +12,7 @@ enum TrashCommand {
             holdfast trash empty --yes
 
             Shows what was deleted in your drive, or below PATH, in the last 30 days, the
-            latest first: time (UTC), person, size in bytes, ID and path.
+            latest first: time (UTC), user, size in bytes, ID and path.
 
             restore  moves a file or folder back to where it was. PATH names the latest
                      deleted one that had this path, also one in a deleted folder. For an
@@ -29,10 +29,10 @@ enum TrashCommand {
         verbs: ["restore", "purge", "empty"],
         parser: ClientCommand.parser(
             flags: ["yes", "json"], values: ["name"], operands: 0...2, operandName: "PATH"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let action = try Action(options)
             let drives = try await ClientCommand.drives(options, environment, for: "trash")
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 switch action {
                 case .list(let path):
                     return try await TrashCommand.list(path, drives, isJSON: options.flag("json"))
@@ -63,7 +63,7 @@ enum TrashCommand {
         case purge(String)
         case empty
 
-        init(_ options: ParsedOptions) throws(CommandFault) {
+        init(_ options: ParsedOptions) throws(CommandError) {
             let words = options.operands
             var option: String?
             switch words.first {
@@ -100,7 +100,7 @@ enum TrashCommand {
 
     private static func list(
         _ path: DrivePath?, _ drives: DriveClient, isJSON: Bool
-    ) async throws(FileClientFault) -> Int32 {
+    ) async throws(FileClientError) -> Int32 {
         var isWritten = true
         try await drives.trash(below: path) { trashed in
             isWritten = Terminal.write(
@@ -131,7 +131,7 @@ enum TrashCommand {
 
     private static func purge(
         _ file: DriveFile, _ drives: DriveClient, isCertain: Bool
-    ) async throws(FileClientFault) -> Int32 {
+    ) async throws(FileClientError) -> Int32 {
         let path = TransferText.printable(file.path)
         guard isCertain else {
             ErrorLine.write(

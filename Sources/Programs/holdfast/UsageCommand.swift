@@ -21,11 +21,11 @@ enum UsageCommand {
         parser: ClientCommand.parser(
             flags: ["bytes", "json"], values: ["depth"], operands: 0...1,
             operandName: "BUCKET[/PREFIX]"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let client = try await ClientCommand.client(options, environment)
             let path = try await ClientCommand.paths(options.operands, client).first
             let depth: Int
-            do throws(SettingsFault) {
+            do throws(SettingsError) {
                 depth =
                     try SettingSources(options: options).number("depth", in: 0...64)
                     ?? (path == nil ? 0 : 1)
@@ -33,7 +33,7 @@ enum UsageCommand {
                 throw .settings(error)
             }
             let text = UsageText(isJSON: options.flag("json"), inBytes: options.flag("bytes"))
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 var isWritten = true
                 let paths: [RemotePath] =
                     if let path {
@@ -50,7 +50,7 @@ enum UsageCommand {
                 }
                 return ExitStatus.done
             } catch {
-                throw CommandFault.transfer(error)
+                throw CommandError.transfer(error)
             }
         })
 }

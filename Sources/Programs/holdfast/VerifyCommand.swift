@@ -25,14 +25,14 @@ enum VerifyCommand {
 
             """,
         parser: OptionParser(flags: ["json", "quiet"], operands: 1...1, operandName: "DIR"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             let directory = options.operands[0]
             let isQuiet = options.flag("quiet") || options.flag("json")
             let files = environment.files
             let report: StoreReport
-            do throws(StoreVerification.Fault) {
+            do throws(StoreVerification.Failure) {
                 report = try await environment.blocking(.disk) {
-                    () throws(StoreVerification.Fault) in
+                    () throws(StoreVerification.Failure) in
                     let factory = RocksStoreFactory()
                     let bar = VerifyProgress(isQuiet: isQuiet)
                     defer { bar.end() }
@@ -42,12 +42,12 @@ enum VerifyCommand {
             } catch {
                 switch error {
                 case .notAStore(let directory):
-                    throw CommandFault.usage("there is no store in \(directory)")
+                    throw CommandError.usage("there is no store in \(directory)")
                 case .inUse(let directory):
-                    throw CommandFault.usage(
+                    throw CommandError.usage(
                         "\(directory) is in use by a node; stop that one first")
-                case .file(let fault): throw CommandFault.failed("\(fault)")
-                case .index(let fault): throw CommandFault.failed("index: \(fault)")
+                case .file(let failure): throw CommandError.failed("\(failure)")
+                case .index(let failure): throw CommandError.failed("index: \(failure)")
                 }
             }
             let text = options.flag("json") ? report.json : report.table

@@ -33,7 +33,7 @@ struct VersionsCommand {
         parser: ClientCommand.parser(
             flags: ["json", "all"], values: ["version", "days"], operands: 1...2,
             operandName: "PATH"),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             try await VersionsCommand(options).run(options, in: environment)
         })
 
@@ -62,7 +62,7 @@ struct VersionsCommand {
     private let verb: Verb
     private let place: String
 
-    init(_ options: ParsedOptions) throws(CommandFault) {
+    init(_ options: ParsedOptions) throws(CommandError) {
         let words = options.operands
         let verb = Verb(rawValue: words[0])
         guard words.count == 2 || verb == nil else {
@@ -84,7 +84,7 @@ struct VersionsCommand {
 
     func run(
         _ options: ParsedOptions, in environment: RealEnvironment
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         let client = try await ClientCommand.client(options, environment)
         if let drives = client.drives,
             let file = try await ClientCommand.driveFile(self.place, client)
@@ -98,7 +98,7 @@ struct VersionsCommand {
 
     private func run(
         on file: DriveFile, _ drives: DriveClient, _ options: ParsedOptions
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         switch self.verb {
         case .keep, .suspend:
             throw .usage(
@@ -112,7 +112,7 @@ struct VersionsCommand {
         guard !file.isDeleted else {
             throw .failed("\(self.place) was deleted; first: holdfast trash restore \(self.place)")
         }
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             if self.verb == .delete {
                 let version = options.value("version")
                 try await drives.delete(version: version, of: file)
@@ -142,7 +142,7 @@ struct VersionsCommand {
 
     private func run(
         onBucketOf client: FileClient, _ options: ParsedOptions
-    ) async throws(CommandFault) -> Int32 {
+    ) async throws(CommandError) -> Int32 {
         guard self.verb != .delete else {
             throw .usage("versions delete is for drives; in a bucket, use holdfast rm --versions")
         }
@@ -153,10 +153,10 @@ struct VersionsCommand {
             throw .usage("\(self.place): a whole bucket keeps versions, or none of it does")
         }
         let days: Int?
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             days = try SettingSources(options: options).number("days", in: Self.days)
         } catch { throw .settings(error) }
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             switch self.verb {
             case .delete: break
             case .keep: try await client.versions.keep(in: path, days: days)
@@ -174,7 +174,7 @@ struct VersionsCommand {
 
     private static func list(
         _ path: RemotePath, _ client: FileClient, isJSON: Bool
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         var page = try await client.versions.list(path)
         if page.versions.isEmpty, client.accessKey != nil {
             ErrorLine.note(

@@ -14,14 +14,14 @@ final class CertificateHandle: @unchecked Sendable {
 struct CertificateBuilder {
     private let certificate: CertificateHandle
 
-    static func makeKey() throws(CertificateFault) -> KeyHandle {
+    static func makeKey() throws(CertificateError) -> KeyHandle {
         guard let key = holdfast_make_p256_key() else { throw .taken(from: "EVP_EC_gen") }
         return KeyHandle(key)
     }
 
     init(
         commonName: String, key: KeyHandle, validFrom: Timestamp, until: Timestamp
-    ) throws(CertificateFault) {
+    ) throws(CertificateError) {
         guard let pointer = X509_new() else { throw .taken(from: "X509_new") }
         self.certificate = CertificateHandle(pointer)
         let version3 = 2
@@ -45,7 +45,7 @@ struct CertificateBuilder {
     }
 
     /// 127 random bits: unique without a counter (RFC 5280 §4.1.2.2 allows 20 bytes).
-    private func setSerialNumber() throws(CertificateFault) {
+    private func setSerialNumber() throws(CertificateError) {
         var bytes = [UInt8](repeating: 0, count: 16)
         guard RAND_bytes(&bytes, Int32(bytes.count)) == 1 else { throw .taken(from: "RAND_bytes") }
         bytes[0] = bytes[0] & 0x7f | 0x01
@@ -61,7 +61,7 @@ struct CertificateBuilder {
     /// Sets the issuer (nil: the certificate itself) and adds extensions, in OpenSSL's notation.
     func extend(
         issuer: CertificateHandle?, _ extensions: [(nid: Int32, value: String)]
-    ) throws(CertificateFault) {
+    ) throws(CertificateError) {
         let pointer = self.certificate.pointer
         let issuer = issuer?.pointer ?? pointer
         guard X509_set_issuer_name(pointer, X509_get_subject_name(issuer)) == 1 else {
@@ -78,7 +78,7 @@ struct CertificateBuilder {
         }
     }
 
-    func signed(by key: KeyHandle) throws(CertificateFault) -> CertificateHandle {
+    func signed(by key: KeyHandle) throws(CertificateError) -> CertificateHandle {
         guard X509_sign(self.certificate.pointer, key.pointer, EVP_sha256()) > 0 else {
             throw .taken(from: "X509_sign")
         }
@@ -91,16 +91,16 @@ enum PEM {
     /// A chain longer than this is nobody's.
     static let certificatesLimit = 512
 
-    static func text(of certificate: CertificateHandle) throws(CertificateFault) -> String {
+    static func text(of certificate: CertificateHandle) throws(CertificateError) -> String {
         try Self.text { PEM_write_bio_X509($0, certificate.pointer) == 1 }
     }
 
-    static func text(of key: KeyHandle) throws(CertificateFault) -> String {
+    static func text(of key: KeyHandle) throws(CertificateError) -> String {
         try Self.text { PEM_write_bio_PrivateKey($0, key.pointer, nil, nil, 0, nil, nil) == 1 }
     }
 
     /// All certificates in `text`, in their order; at least one.
-    static func certificates(in text: String) throws(CertificateFault) -> [CertificateHandle] {
+    static func certificates(in text: String) throws(CertificateError) -> [CertificateHandle] {
         var certificates: [CertificateHandle] = []
         let bio = try Self.memory(text)
         defer {
@@ -119,7 +119,7 @@ enum PEM {
         return certificates
     }
 
-    static func privateKey(in text: String) throws(CertificateFault) -> KeyHandle {
+    static func privateKey(in text: String) throws(CertificateError) -> KeyHandle {
         let bio = try Self.memory(text)
         defer { BIO_free(bio) }
         guard let key = PEM_read_bio_PrivateKey(bio, nil, noPassword, nil) else {
@@ -130,7 +130,7 @@ enum PEM {
     }
 
     /// A BIO that reads a copy of `text`.
-    private static func memory(_ text: String) throws(CertificateFault) -> OpaquePointer {
+    private static func memory(_ text: String) throws(CertificateError) -> OpaquePointer {
         let bytes = Array(text.utf8)
         guard let bio = BIO_new(BIO_s_mem()) else { throw .taken(from: "BIO_new") }
         guard bytes.isEmpty || BIO_write(bio, bytes, Int32(clamping: bytes.count)) == bytes.count
@@ -143,7 +143,7 @@ enum PEM {
 
     private static func text(
         _ write: (OpaquePointer) -> Bool
-    ) throws(CertificateFault) -> String {
+    ) throws(CertificateError) -> String {
         guard let bio = BIO_new(BIO_s_mem()) else { throw .taken(from: "BIO_new") }
         defer { BIO_free(bio) }
         guard write(bio) else { throw .taken(from: "PEM_write_bio") }

@@ -3,7 +3,7 @@ internal import COpenSSLShim
 package import Primitives
 
 /// Why a certificate could not be made or read.
-package enum CertificateFault: Error, Equatable, Sendable {
+package enum CertificateError: Error, Equatable, Sendable {
     /// The text holds no certificate or key in PEM, or one that OpenSSL cannot read.
     case unreadable(what: String, reason: String)
     /// The certificate is not that of a Holdfast cluster's authority.
@@ -15,7 +15,7 @@ package enum CertificateFault: Error, Equatable, Sendable {
     /// OpenSSL refused; `call` says where.
     case openSSL(call: String, reason: String)
 
-    static func taken(from call: String) -> CertificateFault {
+    static func taken(from call: String) -> CertificateError {
         .openSSL(call: call, reason: OpenSSLErrors.takeReason() ?? "no reason given")
     }
 }
@@ -89,7 +89,7 @@ package struct CertificateAuthority: Sendable {
     /// Makes the authority of a new cluster. The key is of OpenSSL's own randomness.
     package static func make(
         cluster: ClusterID, now: Timestamp
-    ) throws(CertificateFault) -> CertificateAuthority {
+    ) throws(CertificateError) -> CertificateAuthority {
         let key = try CertificateBuilder.makeKey()
         let builder = try CertificateBuilder(
             commonName: "Holdfast cluster \(cluster)", key: key,
@@ -110,7 +110,7 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// Reads back what `make` made.
-    package init(_ pem: CertifiedKey) throws(CertificateFault) {
+    package init(_ pem: CertifiedKey) throws(CertificateError) {
         let certificates = try PEM.certificates(in: pem.certificatePEM)
         guard let certificate = certificates.first,
             let uri = NodeURI.of(certificate.pointer),
@@ -138,7 +138,7 @@ package struct CertificateAuthority: Sendable {
     /// - Parameter names: host names and numeric addresses under which it is reached.
     package func issue(
         node: NodeID, names: [String], now: Timestamp
-    ) throws(CertificateFault) -> CertifiedKey {
+    ) throws(CertificateError) -> CertifiedKey {
         try self.issue(
             commonName: "Holdfast node \(node)",
             alternativeNames: ["URI:\(NodeURI.text(node, of: self.cluster))"]
@@ -147,9 +147,9 @@ package struct CertificateAuthority: Sendable {
     }
 
     /// A certificate for a door: it proves a host's name to clients, and is no node's.
-    package func issueDoor(
+    package func issueServer(
         names: [String], now: Timestamp
-    ) throws(CertificateFault) -> CertifiedKey {
+    ) throws(CertificateError) -> CertifiedKey {
         guard let first = names.first else { throw .badName("") }
         return try self.issue(
             commonName: first, alternativeNames: Self.alternativeNames(names),
@@ -158,7 +158,7 @@ package struct CertificateAuthority: Sendable {
 
     private func issue(
         commonName: String, alternativeNames: [String], usage: String, now: Timestamp
-    ) throws(CertificateFault) -> CertifiedKey {
+    ) throws(CertificateError) -> CertifiedKey {
         let key = try CertificateBuilder.makeKey()
         let builder = try CertificateBuilder(
             commonName: commonName, key: key, validFrom: now + (.zero - Self.backdating),
@@ -180,7 +180,7 @@ package struct CertificateAuthority: Sendable {
 
     /// In the form of OpenSSL's configuration, where a comma would begin another name: so only what
     /// names and addresses are made of gets in.
-    private static func alternativeNames(_ names: [String]) throws(CertificateFault) -> [String] {
+    private static func alternativeNames(_ names: [String]) throws(CertificateError) -> [String] {
         var texts: [String] = []
         for name in names {
             let isNumeric =

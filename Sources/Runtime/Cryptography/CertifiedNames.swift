@@ -6,7 +6,7 @@ package struct CertifiedNames: Sendable {
     private let certificate: CertificateHandle
 
     /// - Parameter pair: of several certificates the first counts.
-    package init(_ pair: CertifiedKey) throws(CertificateFault) {
+    package init(_ pair: CertifiedKey) throws(CertificateError) {
         guard let certificate = try PEM.certificates(in: pair.certificatePEM).first else {
             throw .unreadable(what: "certificate", reason: "none found")
         }

@@ -4,15 +4,15 @@ package import Primitives
 /// wrapped by, and last the one that an operator wants them wrapped by.
 package struct MasterKeyRing: Sendable {
     /// A rotation needs two; more wait for a drop.
-    package static let mostKeys = 8
+    package static let maxKeys = 8
 
     package private(set) var keys: [MasterKey]
 
     package init(_ first: MasterKey) { self.keys = [first] }
 
-    /// Nil unless there is a key, at most `mostKeys`, and none twice.
+    /// Nil unless there is a key, at most `maxKeys`, and none twice.
     package init?(_ keys: [MasterKey]) {
-        guard (1...Self.mostKeys).contains(keys.count), Set(keys.map(\.id)).count == keys.count
+        guard (1...Self.maxKeys).contains(keys.count), Set(keys.map(\.id)).count == keys.count
         else { return nil }
         self.keys = keys
     }
@@ -37,7 +37,7 @@ package struct MasterKeyRing: Sendable {
     /// Opens a secret with the key it names.
     package func unwrap(
         _ envelope: [UInt8], context: String
-    ) throws(UnwrapFault) -> [UInt8] {
+    ) throws(UnwrapError) -> [UInt8] {
         guard let id = WrappedSecret.masterKey(of: envelope) else { throw .damaged }
         guard let key = self[id] else { throw .keyMissing(id) }
         guard let secret = key.unwrap(envelope, context: context) else { throw .damaged }
@@ -46,7 +46,7 @@ package struct MasterKeyRing: Sendable {
 }
 
 /// Why a wrapped secret does not open.
-package enum UnwrapFault: Error, Equatable, Sendable {
+package enum UnwrapError: Error, Equatable, Sendable {
     /// The ring does not hold the key that wrapped it.
     case keyMissing(MasterKeyID)
     /// Not what was wrapped, or not for this context.
@@ -61,7 +61,7 @@ package enum UnwrapFault: Error, Equatable, Sendable {
 /// The id follows from the key, so a key with a wrong digit is noticed here instead of opening
 /// nothing later.
 extension MasterKeyRing {
-    package enum Fault: Error, Equatable, Sendable, CustomStringConvertible {
+    package enum Failure: Error, Equatable, Sendable, CustomStringConvertible {
         case malformedLine(number: Int)
         case unknownVersion
         /// The digits are not those of the key that the line names.
@@ -74,7 +74,7 @@ extension MasterKeyRing {
             case .malformedLine(let number): "line \(number) is no key"
             case .unknownVersion: "the first line is not `version = 1`"
             case .wrongKey(let line): "line \(line): the digits are not those of the key it names"
-            case .wrongKeys: "1 to \(MasterKeyRing.mostKeys) different keys are wanted"
+            case .wrongKeys: "1 to \(MasterKeyRing.maxKeys) different keys are wanted"
             }
         }
     }
@@ -84,7 +84,7 @@ extension MasterKeyRing {
         return "version = 1\n\(lines.joined())"
     }
 
-    package init(text: String) throws(Fault) {
+    package init(text: String) throws(Failure) {
         var keys: [MasterKey] = []
         var hasVersion = false
         for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false)

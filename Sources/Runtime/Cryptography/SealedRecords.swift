@@ -15,14 +15,14 @@ package protocol SealedPassage: AnyObject, Sendable {
     /// it; nothing at all when there is no room now: `writable` tells when there is.
     func writeNow(
         _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
-    ) throws(StreamFault) -> Bool
+    ) throws(StreamError) -> Bool
 
     /// Goes on reading a payload as long as `payload`, of which `filled` bytes are there, and says how
     /// many came; nil when none has arrived. Whoever sent it must have said that it comes next. The last
     /// byte is only said to be there when all of them are proven.
     func readSealedNow(
         into payload: UnsafeMutableRawBufferPointer, from filled: Int
-    ) throws(StreamFault) -> Int?
+    ) throws(StreamError) -> Int?
 }
 
 /// The form of a record between those of TLS:

@@ -35,5 +35,5 @@ package protocol ChannelSecurity: Sendable {
     /// stream.
     func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
-    ) async throws(StreamFault) -> any SecureChannel
+    ) async throws(StreamError) -> any SecureChannel
 }

@@ -2,7 +2,7 @@ internal import COpenSSL
 internal import COpenSSLShim
 
 /// Why a text is no public key that signatures can be checked by.
-package enum SignerKeyFault: Error, Equatable, Sendable {
+package enum SignerKeyError: Error, Equatable, Sendable {
     /// It holds a private key: whoever signs keeps that.
     case isPrivate
     /// No public key in PEM, or one that OpenSSL cannot read.
@@ -32,7 +32,7 @@ package struct SignerPublicKey: Sendable {
     private static let rsaBits = 2_048...4_096
 
     /// Reads what `bytes` wrote.
-    package init(bytes: [UInt8]) throws(SignerKeyFault) {
+    package init(bytes: [UInt8]) throws(SignerKeyError) {
         let key = bytes.withUnsafeBufferPointer { buffer in
             var position = buffer.baseAddress
             return d2i_PUBKEY(nil, &position, buffer.count)
@@ -41,7 +41,7 @@ package struct SignerPublicKey: Sendable {
     }
 
     /// Reads a public key in PEM, as `openssl pkey -pubout` writes it.
-    package init(pem: String) throws(SignerKeyFault) {
+    package init(pem: String) throws(SignerKeyError) {
         if pem.contains("PRIVATE KEY-----") { throw .isPrivate }
         let text = Array(pem.utf8)
         let key = text.withUnsafeBytes { buffer in
@@ -52,7 +52,7 @@ package struct SignerPublicKey: Sendable {
         try self.init(key)
     }
 
-    private init(_ key: OpaquePointer?) throws(SignerKeyFault) {
+    private init(_ key: OpaquePointer?) throws(SignerKeyError) {
         defer { OpenSSLErrors.clear() }
         guard let key else { throw .unreadable }
         self.handle = KeyHandle(key)

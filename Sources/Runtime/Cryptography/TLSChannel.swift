@@ -16,8 +16,8 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     private let check: PeerCheck
     private let stream: any ByteStream
     /// What each further call of its kind throws.
-    private var readFault: StreamFault?
-    private var writeFault: StreamFault?
+    private var readError: StreamError?
+    private var writeError: StreamError?
     /// The caller's buffer was full: what is decoded may be more than what was read.
     private var mayHaveMore = false
     private var hasFinishedWriting = false
@@ -29,7 +29,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     init(
         _ connection: TLSConnection, check: PeerCheck, over stream: any ByteStream
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         self.connection = connection
         self.check = check
         self.stream = stream
@@ -43,7 +43,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     // MARK: Handshake
 
-    func shakeHands(by deadline: Instant) async throws(StreamFault) {
+    func shakeHands(by deadline: Instant) async throws(StreamError) {
         while true {
             switch self.connection.shakeHands() {
             case .bytes:
@@ -51,29 +51,29 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
                 return
             case .needsInput:
                 try await self.sendAll(by: deadline)
-                if let fault = self.connection.inputFault { throw fault }
+                if let error = self.connection.inputError { throw error }
                 try await self.stream.readable(by: deadline)
             case .ended:
                 throw .endedEarly
-            case .failed(let fault):
+            case .failed(let failure):
                 // The alert tells the other end the reason, if it still listens; whether it does
                 // must not hide the reason from us.
-                do throws(StreamFault) { try await self.sendAll(by: deadline) } catch {
-                    throw fault
+                do throws(StreamError) { try await self.sendAll(by: deadline) } catch {
+                    throw failure
                 }
-                throw fault
+                throw failure
             }
         }
     }
 
-    private func sendAll(by deadline: Instant) async throws(StreamFault) {
+    private func sendAll(by deadline: Instant) async throws(StreamError) {
         while try !self.sendOutput() { try await self.stream.writable(by: deadline) }
     }
 
     // MARK: Reading
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
-        if let fault = self.readFault { throw fault }
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
+        if let error = self.readError { throw error }
         var total = 0
         while total < buffer.count {
             let rest = UnsafeMutableRawBufferPointer(rebasing: buffer[total...])
@@ -88,16 +88,16 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
                     self.fail(Self.unannounced)
                     throw Self.unannounced
                 }
-                guard let fault = self.connection.inputFault else { return nil }
-                self.readFault = fault
-                throw fault
+                guard let error = self.connection.inputError else { return nil }
+                self.readError = error
+                throw error
             case .ended:
                 self.mayHaveMore = true
                 return total
-            case .failed(let fault):
-                self.fail(fault)
+            case .failed(let error):
+                self.fail(error)
                 if total > 0 { return total }
-                throw fault
+                throw error
             }
         }
         self.mayHaveMore = true
@@ -108,11 +108,11 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     private func sendAnswers() {
         guard !self.isDraining, !self.connection.output.isEmpty else { return }
         // What was read stays good when nothing can be sent any more; the next writer hears of it.
-        do throws(StreamFault) { try self.flush() } catch { self.writeFault = error }
+        do throws(StreamError) { try self.flush() } catch { self.writeError = error }
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
-        if let fault = self.readFault { throw fault }
+    func readable(by deadline: Instant) async throws(StreamError) {
+        if let error = self.readError { throw error }
         if self.mayHaveMore { return }
         self.connection.releaseIdleBuffers()
         try await self.stream.readable(by: deadline)
@@ -120,8 +120,8 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     // MARK: Writing
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
-        if let fault = self.writeFault { throw fault }
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
+        if let error = self.writeError { throw error }
         if self.hasFinishedWriting { throw .closed }
         var cursor = GatheringCursor(buffers)
         var total = 0
@@ -133,9 +133,9 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
                 if self.isDraining, !self.connection.hasRoom { return total }
             case .bytes(let count):
                 total += count
-            case .failed(let fault):
-                self.fail(fault)
-                throw fault
+            case .failed(let error):
+                self.fail(error)
+                throw error
             case .needsInput, .ended:
                 brokenInvariant("TLS 1.3 writes without reading")
             }
@@ -144,9 +144,9 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         return total
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         while true {
-            if let fault = self.writeFault { throw fault }
+            if let error = self.writeError { throw error }
             if self.mayWrite { return }
             if self.loop.now >= deadline { throw .deadlineExceeded }
             await self.roomOrDeadline(deadline)
@@ -162,7 +162,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
         }
         await withUnsafeContinuation { continuation in
             // The way here is no promise that nothing ran since the caller looked.
-            if self.mayWrite || self.writeFault != nil || loop.now >= deadline {
+            if self.mayWrite || self.writeError != nil || loop.now >= deadline {
                 continuation.resume()
             } else {
                 self.waitingWriter = continuation
@@ -182,11 +182,11 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     }
 
     /// Sends what the stream below takes now, and starts the task that sends the rest.
-    private func flush() throws(StreamFault) {
-        do throws(StreamFault) {
+    private func flush() throws(StreamError) {
+        do throws(StreamError) {
             guard try !self.sendOutput() else { return }
         } catch {
-            self.writeFault = error
+            self.writeError = error
             throw error
         }
         self.beginDraining()
@@ -198,7 +198,7 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     }
 
     /// True when nothing is left.
-    private func sendOutput() throws(StreamFault) -> Bool {
+    private func sendOutput() throws(StreamError) -> Bool {
         while !self.connection.output.isEmpty {
             let count = try self.stream.writeNow([self.connection.output])
             if count == 0 { return false }
@@ -210,11 +210,11 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     private func drain() async {
         var isEmpty = false
         while !isEmpty {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try await self.stream.writable(by: self.loop.now + Self.stalledOutputLimit)
                 isEmpty = try self.sendOutput()
             } catch {
-                if self.writeFault == nil { self.writeFault = error }
+                if self.writeError == nil { self.writeError = error }
                 if error == .deadlineExceeded { self.stream.close() }
                 break
             }
@@ -227,12 +227,12 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     // MARK: Sealed records
 
-    private static let unannounced = StreamFault.insecure("a sealed record came unannounced")
+    private static let unannounced = StreamError.insecure("a sealed record came unannounced")
 
     func writeNow(
         _ plain: UnsafeRawBufferPointer, thenSealed payload: UnsafeRawBufferPointer
-    ) throws(StreamFault) -> Bool {
-        if let fault = self.writeFault { throw fault }
+    ) throws(StreamError) -> Bool {
+        if let failure = self.writeError { throw failure }
         if self.hasFinishedWriting { throw .closed }
         if !self.isDraining, !self.connection.hasRoomForSealed { try self.flush() }
         self.writesSealed = self.isDraining
@@ -243,10 +243,10 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
                 brokenInvariant("TLS 1.3 writes without reading, and there is room")
             }
         }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try self.send(self.connection.sealedHead(of: payload), payload)
         } catch {
-            self.writeFault = error
+            self.writeError = error
             throw error
         }
         if !self.connection.output.isEmpty { self.beginDraining() }
@@ -256,10 +256,10 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     /// All in one go, the payload from where it lies. What the stream does not take is kept.
     private func send(
         _ head: [UInt8], _ payload: UnsafeRawBufferPointer
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         let output = self.connection.output
-        let result: Result<Void, StreamFault> = head.withUnsafeBytes { head in
-            do throws(StreamFault) {
+        let result: Result<Void, StreamError> = head.withUnsafeBytes { head in
+            do throws(StreamError) {
                 let sent = try self.stream.writeNow([output, head, payload])
                 let ofHead = min(head.count, max(0, sent - output.count))
                 let ofPayload = max(0, sent - output.count - head.count)
@@ -274,20 +274,20 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
 
     func readSealedNow(
         into payload: UnsafeMutableRawBufferPointer, from filled: Int
-    ) throws(StreamFault) -> Int? {
-        if let fault = self.readFault { throw fault }
+    ) throws(StreamError) -> Int? {
+        if let error = self.readError { throw error }
         switch self.connection.readSealed(into: payload, from: filled) {
         case .bytes(let count): return count
         case .needsInput:
             self.mayHaveMore = false
             self.sendAnswers()
-            guard let fault = self.connection.inputFault else { return nil }
-            self.readFault = fault
-            throw fault
+            guard let error = self.connection.inputError else { return nil }
+            self.readError = error
+            throw error
         case .ended: throw .endedEarly
-        case .failed(let fault):
-            self.fail(fault)
-            throw fault
+        case .failed(let error):
+            self.fail(error)
+            throw error
         }
     }
 
@@ -296,30 +296,30 @@ final class TLSChannel: SecureChannel, SealedPassage, @unchecked Sendable {
     func acknowledge() { self.stream.acknowledge() }
 
     func finishWriting() {
-        guard !self.hasFinishedWriting, self.writeFault == nil else { return }
+        guard !self.hasFinishedWriting, self.writeError == nil else { return }
         self.hasFinishedWriting = true
         self.connection.encodeEnd()
         if self.isDraining { return }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try self.flush()
             if !self.isDraining { self.stream.finishWriting() }
         } catch { self.stream.close() }
     }
 
     func close() {
-        self.readFault = .closed
-        self.writeFault = .closed
+        self.readError = .closed
+        self.writeError = .closed
         self.stream.close()
         self.wakeWriter()
     }
 
     /// The protocol is broken: nothing further may be read or written. Its alert leaves if it can.
-    private func fail(_ fault: StreamFault) {
-        self.readFault = fault
-        self.writeFault = fault
+    private func fail(_ error: StreamError) {
+        self.readError = error
+        self.writeError = error
         self.hasFinishedWriting = true
         if self.isDraining { return }
-        do throws(StreamFault) { _ = try self.sendOutput() } catch { self.stream.close() }
+        do throws(StreamError) { _ = try self.sendOutput() } catch { self.stream.close() }
         self.wakeWriter()
     }
 }

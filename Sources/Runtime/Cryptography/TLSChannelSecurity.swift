@@ -33,7 +33,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     package static func peers(
         identity: CertifiedKey, authority: String, cluster: ClusterID,
         isRevoked: @escaping @Sendable (NodeID) -> Bool
-    ) throws(CertificateFault) -> TLSChannelSecurity {
+    ) throws(CertificateError) -> TLSChannelSecurity {
         let trust = Trust.authorities(authority)
         return TLSChannelSecurity(
             purpose: .peers(cluster, isRevoked: isRevoked),
@@ -50,7 +50,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
     ///   - trust: whose certificates a client accepts.
     package static func doors(
         certificate: CertifiedKey? = nil, trust: Trust = .system
-    ) throws(CertificateFault) -> TLSChannelSecurity {
+    ) throws(CertificateError) -> TLSChannelSecurity {
         var server: TLSContext?
         if let certificate {
             server = try TLSContext(
@@ -69,8 +69,8 @@ package struct TLSChannelSecurity: ChannelSecurity {
 
     package func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
-    ) async throws(StreamFault) -> any SecureChannel {
-        do throws(StreamFault) {
+    ) async throws(StreamError) -> any SecureChannel {
+        do throws(StreamError) {
             let channel = try self.channel(over: stream, as: role)
             try await channel.shakeHands(by: deadline)
             return channel
@@ -82,7 +82,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
 
     private func channel(
         over stream: any ByteStream, as role: ChannelRole
-    ) throws(StreamFault) -> TLSChannel {
+    ) throws(StreamError) -> TLSChannel {
         switch (role, self.purpose) {
         case (.server, .peers(let cluster, let isRevoked)):
             let check = PeerCheck(.node(nil, cluster, isRevoked: isRevoked))
@@ -107,7 +107,7 @@ package struct TLSChannelSecurity: ChannelSecurity {
 
     private func connection(
         _ context: TLSContext?, over stream: any ByteStream
-    ) throws(StreamFault) -> TLSConnection {
+    ) throws(StreamError) -> TLSConnection {
         guard let context else { throw .insecure("no certificate is set to accept with") }
         let carriesSealed =
             switch self.purpose {
@@ -131,7 +131,7 @@ final class TLSContext: @unchecked Sendable {
 
     init(
         _ side: Side, identity: CertifiedKey?, trust: TLSChannelSecurity.Trust?
-    ) throws(CertificateFault) {
+    ) throws(CertificateError) {
         let method: OpaquePointer?
         switch side {
         case .server:
@@ -177,7 +177,7 @@ final class TLSContext: @unchecked Sendable {
         }
     }
 
-    private func use(_ identity: CertifiedKey) throws(CertificateFault) {
+    private func use(_ identity: CertifiedKey) throws(CertificateError) {
         let certificates = try PEM.certificates(in: identity.certificatePEM)
         let key = try PEM.privateKey(in: identity.keyPEM)
         guard SSL_CTX_use_certificate(self.pointer, certificates[0].pointer) == 1 else {
@@ -193,7 +193,7 @@ final class TLSContext: @unchecked Sendable {
         }
     }
 
-    private func trust(_ trust: TLSChannelSecurity.Trust) throws(CertificateFault) {
+    private func trust(_ trust: TLSChannelSecurity.Trust) throws(CertificateError) {
         switch trust {
         case .system:
             guard SSL_CTX_set_default_verify_paths(self.pointer) == 1 else {

@@ -18,16 +18,16 @@ final class TLSConnection: @unchecked Sendable {
     /// RFC 8446 §5.1.
     private static let recordLimitBytes = 16_384
     /// A longer piece waits rather than be cut to less than this.
-    private static let leastRecordBytes = 4_096
+    private static let minRecordBytes = 4_096
 
     enum Outcome {
         case bytes(Int)
         /// Nothing more without more ciphertext from the other end, which the stream does not have
-        /// now; `inputFault` says whether it ever will.
+        /// now; `inputError` says whether it ever will.
         case needsInput
         /// The other end has said that it will send no more.
         case ended
-        case failed(StreamFault)
+        case failed(StreamError)
     }
 
     private let ssl: OpaquePointer
@@ -37,7 +37,7 @@ final class TLSConnection: @unchecked Sendable {
     private var check: PeerCheck?
     private let stream: any ByteStream
     /// Why the stream gives no more ciphertext.
-    private(set) var inputFault: StreamFault?
+    private(set) var inputError: StreamError?
     /// Nil where no sealed records pass: between clients and doors.
     private var sealed: SealedTraffic?
 
@@ -45,9 +45,9 @@ final class TLSConnection: @unchecked Sendable {
     ///   of TLS.
     init(
         _ context: TLSContext, over stream: any ByteStream, carriesSealed: Bool
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         OpenSSLErrors.clear()
-        guard let ssl = SSL_new(context.pointer) else { throw Self.fault(of: nil) }
+        guard let ssl = SSL_new(context.pointer) else { throw Self.error(of: nil) }
         self.context = context
         self.stream = stream
         self.sealed = carriesSealed ? SealedTraffic() : nil
@@ -61,7 +61,7 @@ final class TLSConnection: @unchecked Sendable {
             let connection = Unmanaged<TLSConnection>.fromOpaque(source).takeUnretainedValue()
             return connection.pull(into: UnsafeMutableRawBufferPointer(start: bytes, count: count))
         }
-        guard let bio = holdfast_tls_bio(self.buffers) else { throw Self.fault(of: nil) }
+        guard let bio = holdfast_tls_bio(self.buffers) else { throw Self.error(of: nil) }
         SSL_set_bio(ssl, bio, bio)
         if context.isServer { SSL_set_accept_state(ssl) } else { SSL_set_connect_state(ssl) }
     }
@@ -78,7 +78,7 @@ final class TLSConnection: @unchecked Sendable {
     }
 
     /// Lets the handshake succeed only if the certificate is valid for this name or address.
-    func expect(host: String) throws(StreamFault) {
+    func expect(host: String) throws(StreamError) {
         let parameters = SSL_get0_param(self.ssl)
         if X509_VERIFY_PARAM_set1_ip_asc(parameters, host) == 1 { return }
         OpenSSLErrors.clear()
@@ -99,7 +99,7 @@ final class TLSConnection: @unchecked Sendable {
         OpenSSLErrors.clear()
         let result = SSL_do_handshake(self.ssl)
         guard result == 1 else { return self.outcome(of: result) }
-        if self.sealed != nil, !self.exportSecrets() { return .failed(Self.fault(of: nil)) }
+        if self.sealed != nil, !self.exportSecrets() { return .failed(Self.error(of: nil)) }
         return .bytes(0)
     }
 
@@ -130,14 +130,14 @@ final class TLSConnection: @unchecked Sendable {
     }
 
     /// Whether `encode` takes bytes.
-    var hasRoom: Bool { self.room >= Self.leastRecordBytes }
+    var hasRoom: Bool { self.room >= Self.minRecordBytes }
 
     /// Encodes the bytes at the cursor into one record, if there is room for it.
     /// `.bytes(0)`: not now.
     func encode(_ cursor: inout GatheringCursor) -> Outcome {
         self.allocateOutput()
         let room = min(self.room, Self.recordLimitBytes)
-        guard room >= min(cursor.remaining, Self.leastRecordBytes) else { return .bytes(0) }
+        guard room >= min(cursor.remaining, Self.minRecordBytes) else { return .bytes(0) }
         OpenSSLErrors.clear()
         var count = 0
         let result = cursor.withBytes(limit: room) {
@@ -169,14 +169,14 @@ final class TLSConnection: @unchecked Sendable {
     /// Takes what has arrived on the stream; 0 when there is nothing now, or nothing any more.
     private func takeArrived(into room: UnsafeMutableRawBufferPointer) -> Int {
         if let count = self.sealed?.takeHeld(into: room), count > 0 { return count }
-        guard self.inputFault == nil else { return 0 }
-        do throws(StreamFault) {
+        guard self.inputError == nil else { return 0 }
+        do throws(StreamError) {
             guard let count = try self.stream.readNow(into: room) else { return 0 }
             // Without the other end's farewell, somebody between may have cut the stream off.
-            if count == 0 { self.inputFault = .endedEarly }
+            if count == 0 { self.inputError = .endedEarly }
             return count
         } catch {
-            self.inputFault = error
+            self.inputError = error
             return 0
         }
     }
@@ -297,11 +297,11 @@ final class TLSConnection: @unchecked Sendable {
         case SSL_ERROR_WANT_WRITE:
             // The reserve is used up by answers that the other end does not read.
             return .failed(.insecure("the other end changes keys faster than it reads"))
-        case _: return .failed(Self.fault(of: self.check))
+        case _: return .failed(Self.error(of: self.check))
         }
     }
 
-    private static func fault(of check: PeerCheck?) -> StreamFault {
+    private static func error(of check: PeerCheck?) -> StreamError {
         let reason = OpenSSLErrors.takeReason() ?? "OpenSSL gives no reason"
         if let refused = check?.reason {
             return .insecure("the other end's certificate is refused: \(refused)")

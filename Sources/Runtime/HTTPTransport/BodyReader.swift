@@ -22,8 +22,8 @@ final class BodyReader {
         self.messages.stream.acknowledge()
     }
 
-    enum Fault: Error {
-        case stream(StreamFault)
+    enum Failure: Error {
+        case stream(StreamError)
         case refused(HTTPRefusal)
     }
 
@@ -36,7 +36,7 @@ final class BodyReader {
     /// Reads up to the buffer's size; 0 at the end of the body.
     func read(
         into buffer: UnsafeMutableRawBufferPointer, by deadline: Instant
-    ) async throws(Fault) -> Int {
+    ) async throws(Failure) -> Int {
         while true {
             switch try self.takeNow(into: buffer).get() {
             case .bytes(let count):
@@ -49,12 +49,12 @@ final class BodyReader {
     }
 
     /// Reads up to `limit` bytes; none at the end of the body.
-    func read(upTo limit: Int, by deadline: Instant) async throws(Fault) -> [UInt8] {
+    func read(upTo limit: Int, by deadline: Instant) async throws(Failure) -> [UInt8] {
         while true {
             if self.decoder.isEnded { return [] }
             let expected = self.decoder.remaining ?? .max
             let capacity = Int(min(UInt64(limit), expected))
-            var outcome: Result<Taken, Fault> = .success(.end)
+            var outcome: Result<Taken, Failure> = .success(.end)
             let bytes = [UInt8](unsafeUninitializedCapacity: capacity) { buffer, count in
                 outcome = self.takeNow(into: UnsafeMutableRawBufferPointer(buffer))
                 if case .success(.bytes(let taken)) = outcome { count = taken }
@@ -72,7 +72,7 @@ final class BodyReader {
     /// Reads into a part of `bytes`, where they stay; 0 at the end of the body.
     func read(
         into bytes: inout [UInt8], at part: Range<Int>, by deadline: Instant
-    ) async throws(Fault) -> Int {
+    ) async throws(Failure) -> Int {
         while true {
             let taken = bytes.withUnsafeMutableBytes {
                 self.takeNow(into: UnsafeMutableRawBufferPointer(rebasing: $0[part]))
@@ -87,21 +87,21 @@ final class BodyReader {
         }
     }
 
-    private func yield() async throws(Fault) {
-        do throws(StreamFault) { try await self.messages.yield() } catch {
+    private func yield() async throws(Failure) {
+        do throws(StreamError) { try await self.messages.yield() } catch {
             throw .stream(error)
         }
     }
 
-    private func wait(by deadline: Instant) async throws(Fault) {
+    private func wait(by deadline: Instant) async throws(Failure) {
         self.acknowledge()
-        do throws(StreamFault) { try await self.messages.bodyReadable(by: deadline) } catch {
+        do throws(StreamError) { try await self.messages.bodyReadable(by: deadline) } catch {
             throw .stream(error)
         }
     }
 
     /// Takes body bytes that are here already, from the queue or straight from the stream.
-    private func takeNow(into buffer: UnsafeMutableRawBufferPointer) -> Result<Taken, Fault> {
+    private func takeNow(into buffer: UnsafeMutableRawBufferPointer) -> Result<Taken, Failure> {
         while true {
             let queue = self.messages.received
             switch self.decoder.step(queue.bytes, atMost: buffer.count) {
@@ -117,7 +117,7 @@ final class BodyReader {
             case .needMore(let consumed):
                 queue.consume(consumed)
                 switch self.receive(into: buffer) {
-                case .failure(let fault): return .failure(fault)
+                case .failure(let error): return .failure(error)
                 case .success(.queued): continue
                 case .success(.taken(let taken)): return .success(taken)
                 }
@@ -133,10 +133,10 @@ final class BodyReader {
 
     private func receive(
         into buffer: UnsafeMutableRawBufferPointer
-    ) -> Result<Received, Fault> {
+    ) -> Result<Received, Failure> {
         let run = self.decoder.run
         let isDirect = run > 0 && self.messages.received.isEmpty
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let window = UnsafeMutableRawBufferPointer(
                 rebasing: buffer.prefix(Int(min(run, UInt64(buffer.count)))))
             let count =

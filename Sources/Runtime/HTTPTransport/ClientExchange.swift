@@ -38,14 +38,14 @@ final class ClientExchange {
         self.parser = ResponseParser(limits: settings.limits)
         self.messages = MessageStream(
             stream, receiveLimitBytes: settings.limits.headBytes + 1024,
-            leastBytesPerSecond: settings.leastBytesPerSecond, rateWindow: settings.rateWindow)
+            minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow)
     }
 
     /// Whether the connection can carry another request, as far as this side is concerned.
     var isReusable: Bool { self.bodyWasFinished }
 
-    func mayTryAgain(after fault: HTTPClientFault) -> Bool {
-        guard !self.wasAnswered, case .connection = fault else { return false }
+    func mayTryAgain(after error: HTTPClientError) -> Bool {
+        guard !self.wasAnswered, case .connection = error else { return false }
         guard self.bodyWasBegun else { return self.hasBody || self.request.method.isIdempotent }
         if case .stream = self.body { return false }
         return self.request.method.isIdempotent
@@ -57,7 +57,7 @@ final class ClientExchange {
 
     /// Sends the request and waits for the final response. A server may refuse before it has the
     /// whole body, and then the rest is not sent; one that agrees early is sent all of it.
-    func run(by deadline: Instant) async throws(HTTPClientFault) -> ResponseHead {
+    func run(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
         self.request.append(
             to: &self.messages.pending, framing: self.framing, connection: .implied,
             expectsContinue: self.expectsContinue)
@@ -65,7 +65,7 @@ final class ClientExchange {
             let limit = min(deadline, self.messages.loop.now + self.settings.continueTimeout)
             if let head = try await self.leaveToGoOn(by: limit) { return head }
         }
-        do throws(HTTPClientFault) {
+        do throws(HTTPClientError) {
             if let head = try await self.sendBody(by: deadline) { return head }
         } catch {
             // A server that refuses a body may close before it has read all of it, with its answer
@@ -94,15 +94,15 @@ final class ClientExchange {
     // MARK: Sending
 
     /// Nil when the body may be sent; a head when the server has decided without it.
-    private func leaveToGoOn(by limit: Instant) async throws(HTTPClientFault) -> ResponseHead? {
-        do throws(HTTPClientFault) {
+    private func leaveToGoOn(by limit: Instant) async throws(HTTPClientError) -> ResponseHead? {
+        do throws(HTTPClientError) {
             return try await self.finalHead(by: limit, orInterim: true)
         } catch .deadlineExceeded {
             return nil
         }
     }
 
-    private func sendBody(by deadline: Instant) async throws(HTTPClientFault) -> ResponseHead? {
+    private func sendBody(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead? {
         switch self.body {
         case .none:
             try await self.flush(by: deadline)
@@ -123,7 +123,7 @@ final class ClientExchange {
 
     private func sendStream(
         _ length: UInt64, _ next: () async throws -> ArraySlice<UInt8>?, by deadline: Instant
-    ) async throws(HTTPClientFault) -> ResponseHead? {
+    ) async throws(HTTPClientError) -> ResponseHead? {
         var given: UInt64 = 0
         while true {
             self.bodyWasBegun = true
@@ -144,36 +144,36 @@ final class ClientExchange {
     /// Sends one piece of the body, with an eye on what the server says meanwhile.
     private func send(
         _ bytes: ArraySlice<UInt8>, by deadline: Instant
-    ) async throws(HTTPClientFault) -> ResponseHead? {
+    ) async throws(HTTPClientError) -> ResponseHead? {
         var sent = 0
         while sent < bytes.count || self.messages.hasPending {
             if let head = try self.nextHead() { return head }
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 let taken = try self.messages.sendNow(bytes.dropFirst(sent))
                 sent += taken.ofBytes
                 if taken.nothing { try await self.waitToSend(by: deadline) }
             } catch {
-                throw HTTPClientFault(error)
+                throw HTTPClientError(error)
             }
         }
         if self.messages.mustYield {
-            do throws(StreamFault) { try await self.messages.yield() } catch {
-                throw HTTPClientFault(error)
+            do throws(StreamError) { try await self.messages.yield() } catch {
+                throw HTTPClientError(error)
             }
         }
         return nil
     }
 
-    private func waitToSend(by deadline: Instant) async throws(StreamFault) {
+    private func waitToSend(by deadline: Instant) async throws(StreamError) {
         let now = self.messages.loop.now
         guard now < deadline else { throw .deadlineExceeded }
         try await self.messages.writable(
             by: min(deadline, now + Self.answerCheckInterval))
     }
 
-    private func flush(by deadline: Instant) async throws(HTTPClientFault) {
-        do throws(StreamFault) { try await self.messages.flush(by: deadline) } catch {
-            throw HTTPClientFault(error)
+    private func flush(by deadline: Instant) async throws(HTTPClientError) {
+        do throws(StreamError) { try await self.messages.flush(by: deadline) } catch {
+            throw HTTPClientError(error)
         }
     }
 
@@ -182,7 +182,7 @@ final class ClientExchange {
     /// Waits for the final head, or, if asked, for leave to go on (nil).
     private func finalHead(
         by deadline: Instant, orInterim: Bool
-    ) async throws(HTTPClientFault) -> ResponseHead? {
+    ) async throws(HTTPClientError) -> ResponseHead? {
         while true {
             switch try self.parse() {
             case .final(let head): return head
@@ -190,14 +190,14 @@ final class ClientExchange {
                 if orInterim, status == .continues { return nil }
             case .needMore:
                 if try self.fillNow() { continue }
-                do throws(StreamFault) { try await self.messages.readable(by: deadline) } catch {
-                    throw HTTPClientFault(error)
+                do throws(StreamError) { try await self.messages.readable(by: deadline) } catch {
+                    throw HTTPClientError(error)
                 }
             }
         }
     }
 
-    private func finalHead(by deadline: Instant) async throws(HTTPClientFault) -> ResponseHead {
+    private func finalHead(by deadline: Instant) async throws(HTTPClientError) -> ResponseHead {
         while true {
             if let head = self.earlyHead { return head }
             if let head = try await self.finalHead(by: deadline, orInterim: false) { return head }
@@ -205,7 +205,7 @@ final class ClientExchange {
     }
 
     /// The final head if it is here already and ends the sending.
-    private func nextHead() throws(HTTPClientFault) -> ResponseHead? {
+    private func nextHead() throws(HTTPClientError) -> ResponseHead? {
         while self.earlyHead == nil {
             switch try self.parse() {
             case .final(let head):
@@ -220,14 +220,14 @@ final class ClientExchange {
     }
 
     /// Reads what has come; false when nothing has.
-    private func fillNow() throws(HTTPClientFault) -> Bool {
-        do throws(StreamFault) {
+    private func fillNow() throws(HTTPClientError) -> Bool {
+        do throws(StreamError) {
             guard let count = try self.messages.fillNow() else { return false }
-            guard count > 0 else { throw StreamFault.endedEarly }
+            guard count > 0 else { throw StreamError.endedEarly }
             self.wasAnswered = true
             return true
         } catch {
-            throw HTTPClientFault(error)
+            throw HTTPClientError(error)
         }
     }
 
@@ -237,7 +237,7 @@ final class ClientExchange {
         case needMore
     }
 
-    private func parse() throws(HTTPClientFault) -> Parsed {
+    private func parse() throws(HTTPClientError) -> Parsed {
         let received = self.messages.received
         switch self.parser.parse(received.bytes, answering: self.request.method) {
         case .needMore: return .needMore

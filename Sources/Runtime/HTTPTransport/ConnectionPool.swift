@@ -36,8 +36,8 @@ final class ConnectionPool: Sendable {
     }
 
     /// Takes the right to one connection; whoever has it gives it back with `release`.
-    func acquire(_ endpoint: HTTPEndpoint, by deadline: Instant) async throws(HTTPClientFault) {
-        let number: UInt64? = try self.state.withLock { state throws(HTTPClientFault) -> UInt64? in
+    func acquire(_ endpoint: HTTPEndpoint, by deadline: Instant) async throws(HTTPClientError) {
+        let number: UInt64? = try self.state.withLock { state throws(HTTPClientError) -> UInt64? in
             let inUse = state.inUse[endpoint, default: 0]
             if inUse < self.settings.connectionsPerEndpoint {
                 state.inUse[endpoint] = inUse + 1
@@ -146,7 +146,7 @@ final class ConnectionPool: Sendable {
     /// An unused connection on which the server ends the stream, or says anything, is of no use.
     private static func isQuiet(_ stream: any ByteStream) -> Bool {
         withUnsafeTemporaryAllocation(byteCount: 1, alignment: 1) { buffer in
-            do throws(StreamFault) { return try stream.readNow(into: buffer) == nil } catch {
+            do throws(StreamError) { return try stream.readNow(into: buffer) == nil } catch {
                 return false
             }
         }

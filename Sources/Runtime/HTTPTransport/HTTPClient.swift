@@ -33,25 +33,25 @@ package final class HTTPClient: Sendable {
     package func send(
         _ request: OutgoingRequest, to endpoint: HTTPEndpoint, body: RequestBody = .none,
         expectsContinue: Bool = false, deadline: Instant
-    ) async throws(HTTPClientFault) -> HTTPClientResponse {
+    ) async throws(HTTPClientError) -> HTTPClientResponse {
         try await self.pool.acquire(endpoint, by: deadline)
-        do throws(HTTPClientFault) {
-            var firstFault: HTTPClientFault?
+        do throws(HTTPClientError) {
+            var firstError: HTTPClientError?
             if let stream = self.pool.reusable(endpoint) {
                 let exchange = self.exchange(request, body, on: stream, expectsContinue)
-                do throws(HTTPClientFault) {
+                do throws(HTTPClientError) {
                     return try await self.response(exchange, endpoint, by: deadline)
                 } catch  where exchange.mayTryAgain(after: error) {
                     // The kept connection was closed under us; a fresh one will tell.
-                    firstFault = error
+                    firstError = error
                 }
             }
             let stream: any ByteStream
-            do throws(HTTPClientFault) {
+            do throws(HTTPClientError) {
                 stream = try await self.connect(endpoint, by: deadline)
             } catch {
                 // That nobody listens now says nothing of what became of the request before.
-                throw firstFault ?? error
+                throw firstError ?? error
             }
             let exchange = self.exchange(request, body, on: stream, expectsContinue)
             return try await self.response(exchange, endpoint, by: deadline)
@@ -74,8 +74,8 @@ package final class HTTPClient: Sendable {
 
     private func response(
         _ exchange: ClientExchange, _ endpoint: HTTPEndpoint, by deadline: Instant
-    ) async throws(HTTPClientFault) -> HTTPClientResponse {
-        do throws(HTTPClientFault) {
+    ) async throws(HTTPClientError) -> HTTPClientResponse {
+        do throws(HTTPClientError) {
             let head = try await exchange.run(by: deadline)
             return HTTPClientResponse(
                 head, exchange.messages, self.settings, isReusable: exchange.isReusable,
@@ -88,20 +88,20 @@ package final class HTTPClient: Sendable {
 
     private func connect(
         _ endpoint: HTTPEndpoint, by deadline: Instant
-    ) async throws(HTTPClientFault) -> any ByteStream {
+    ) async throws(HTTPClientError) -> any ByteStream {
         let limit = min(deadline, self.loop.now + self.settings.connectTimeout)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             guard let host = endpoint.secureHost else {
                 return try await self.environment.connect(
                     to: endpoint.address, on: self.loop, deadline: limit)
             }
-            guard let security = self.security else { throw StreamFault.closed }
+            guard let security = self.security else { throw StreamError.closed }
             let stream = try await self.environment.connect(
                 to: endpoint.address, on: self.loop, deadline: limit)
             return try await security.secure(stream, as: .clientOfHost(host), deadline: limit)
         } catch {
             if endpoint.secureHost != nil, self.security == nil { throw .noSecurity }
-            throw HTTPClientFault(error)
+            throw HTTPClientError(error)
         }
     }
 }

@@ -29,8 +29,8 @@ package final class HTTPClientResponse {
     deinit { self.close() }
 
     /// Reads up to `limit` bytes of the body; none at its end.
-    package func read(upTo limit: Int) async throws(HTTPClientFault) -> [UInt8] {
-        do throws(BodyReader.Fault) {
+    package func read(upTo limit: Int) async throws(HTTPClientError) -> [UInt8] {
+        do throws(BodyReader.Failure) {
             let bytes = try await self.body.read(upTo: limit, by: .distantFuture)
             if self.body.decoder.isEnded { self.release() }
             return bytes
@@ -42,8 +42,8 @@ package final class HTTPClientResponse {
     /// Reads body bytes into `buffer` and says how many; 0 at the end.
     package func read(
         into buffer: UnsafeMutableRawBufferPointer
-    ) async throws(HTTPClientFault) -> Int {
-        do throws(BodyReader.Fault) {
+    ) async throws(HTTPClientError) -> Int {
+        do throws(BodyReader.Failure) {
             let count = try await self.body.read(into: buffer, by: .distantFuture)
             if self.body.decoder.isEnded { self.release() }
             return count
@@ -53,7 +53,7 @@ package final class HTTPClientResponse {
     }
 
     /// The whole body, or `.responseTooLarge` when it has more than `limit` bytes.
-    package func collect(limit: Int) async throws(HTTPClientFault) -> [UInt8] {
+    package func collect(limit: Int) async throws(HTTPClientError) -> [UInt8] {
         var collected: [UInt8] = []
         while true {
             let bytes = try await self.read(upTo: min(65_536, limit - collected.count + 1))
@@ -67,7 +67,7 @@ package final class HTTPClientResponse {
     }
 
     /// The fields behind a chunked body, once it was read to its end.
-    package var trailers: Fields { self.body.decoder.trailers }
+    package var trailers: Headers { self.body.decoder.trailers }
 
     /// Gives the rest of the response up.
     package func close() {
@@ -89,12 +89,12 @@ package final class HTTPClientResponse {
         self.pool.release(self.endpoint, keeping: self.messages.stream)
     }
 
-    private func broken(_ fault: BodyReader.Fault) -> HTTPClientFault {
+    private func broken(_ error: BodyReader.Failure) -> HTTPClientError {
         self.close()
-        switch fault {
+        switch error {
         case .refused(let refusal): return .responseRefused(refusal)
         case .stream(.endedEarly): return .responseTruncated
-        case .stream(let fault): return HTTPClientFault(fault)
+        case .stream(let error): return HTTPClientError(error)
         }
     }
 }

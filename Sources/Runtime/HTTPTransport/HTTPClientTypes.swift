@@ -16,7 +16,7 @@ package struct HTTPClientSettings: Equatable, Sendable {
     package var continueTimeout: Duration = .seconds(1)
 
     /// What a server must take of a request, and send of a response body, while we wait for it.
-    package var leastBytesPerSecond = 1024
+    package var minBytesPerSecond = 1024
     /// The waiting time over which that rate is measured.
     package var rateWindow: Duration = .seconds(30)
 
@@ -53,10 +53,10 @@ package enum RequestBody {
 }
 
 /// Why there is no response, or no more of it.
-package enum HTTPClientFault: Error, Equatable, Sendable {
+package enum HTTPClientError: Error, Equatable, Sendable {
     /// No connection could be made, or it broke. Whether the server acted on the request is
     /// unknown, unless the fault is `.refused` or `.unreachable`.
-    case connection(StreamFault)
+    case connection(StreamError)
     case deadlineExceeded
     /// The response is malformed or over a bound.
     case responseRefused(HTTPRefusal)
@@ -72,7 +72,7 @@ package enum HTTPClientFault: Error, Equatable, Sendable {
     /// The endpoint asks for TLS, and this client has no means for it.
     case noSecurity
 
-    init(_ fault: StreamFault) {
-        self = fault == .deadlineExceeded ? .deadlineExceeded : .connection(fault)
+    init(_ error: StreamError) {
+        self = error == .deadlineExceeded ? .deadlineExceeded : .connection(error)
     }
 }

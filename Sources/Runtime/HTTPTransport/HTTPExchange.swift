@@ -60,10 +60,10 @@ package final class HTTPExchange {
 
     /// Reads up to `limit` bytes of the body; none at its end. A client that waits for leave to
     /// send its body gets it with the first read.
-    package func readBody(upTo limit: Int) async throws(HTTPExchangeFault) -> [UInt8] {
+    package func readBody(upTo limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         guard let body = self.body else { return [] }
         self.grantContinue()
-        do throws(BodyReader.Fault) {
+        do throws(BodyReader.Failure) {
             return try await body.read(upTo: limit, by: .distantFuture)
         } catch {
             throw self.broken(error)
@@ -73,10 +73,10 @@ package final class HTTPExchange {
     /// Reads body bytes into `buffer` and says how many; 0 at the end.
     package func readBody(
         into buffer: UnsafeMutableRawBufferPointer
-    ) async throws(HTTPExchangeFault) -> Int {
+    ) async throws(HTTPExchangeError) -> Int {
         guard let body = self.body else { return 0 }
         self.grantContinue()
-        do throws(BodyReader.Fault) {
+        do throws(BodyReader.Failure) {
             return try await body.read(into: buffer, by: .distantFuture)
         } catch {
             throw self.broken(error)
@@ -86,10 +86,10 @@ package final class HTTPExchange {
     /// Reads body bytes into a part of `bytes` and says how many; 0 at the end.
     package func readBody(
         into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(HTTPExchangeFault) -> Int {
+    ) async throws(HTTPExchangeError) -> Int {
         guard let body = self.body else { return 0 }
         self.grantContinue()
-        do throws(BodyReader.Fault) {
+        do throws(BodyReader.Failure) {
             return try await body.read(into: &bytes, at: part, by: .distantFuture)
         } catch {
             throw self.broken(error)
@@ -97,7 +97,7 @@ package final class HTTPExchange {
     }
 
     /// The whole body, or `.bodyTooLarge`: at once where the head states more than `limit`.
-    package func collectBody(limit: Int) async throws(HTTPExchangeFault) -> [UInt8] {
+    package func collectBody(limit: Int) async throws(HTTPExchangeError) -> [UInt8] {
         if let stated = self.head.contentLength, stated > UInt64(limit) {
             throw .bodyTooLarge(limit: limit)
         }
@@ -113,7 +113,7 @@ package final class HTTPExchange {
     }
 
     /// The fields behind a chunked body, once it was read to its end.
-    package var trailers: Fields { self.body?.decoder.trailers ?? .none }
+    package var trailers: Headers { self.body?.decoder.trailers ?? .none }
 
     private func grantContinue() {
         guard self.continueIsOwed else { return }
@@ -124,13 +124,13 @@ package final class HTTPExchange {
             to: &self.messages.pending, date: [], framing: .none, connection: .implied)
     }
 
-    private func broken(_ fault: BodyReader.Fault) -> HTTPExchangeFault {
+    private func broken(_ error: BodyReader.Failure) -> HTTPExchangeError {
         self.isLast = true
-        switch fault {
+        switch error {
         case .refused(let refusal): return .bodyMalformed(refusal)
         case .stream(.endedEarly): return .bodyTruncated
         case .stream(.deadlineExceeded): return .tooSlow
-        case .stream(let fault): return .connection(fault)
+        case .stream(let error): return .connection(error)
         }
     }
 
@@ -139,7 +139,7 @@ package final class HTTPExchange {
     /// Answers with a head and a whole body. HEAD, 204 and 304 leave the body out.
     package func respond(
         _ response: OutgoingResponse, body: [UInt8] = []
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let framing: OutgoingFraming =
             response.status.forbidsBody ? .none : .length(UInt64(body.count))
         try self.begin(response, framing)
@@ -156,7 +156,7 @@ package final class HTTPExchange {
     /// chunks, or, to an HTTP/1.0 client, up to the end of the connection.
     package func start(
         _ response: OutgoingResponse, length: UInt64?
-    ) throws(HTTPExchangeFault) {
+    ) throws(HTTPExchangeError) {
         let framing: OutgoingFraming
         if response.status.forbidsBody {
             framing = .none
@@ -174,7 +174,7 @@ package final class HTTPExchange {
 
     /// Sends body bytes, without copying them, and waits until the system has taken them. For HEAD
     /// they are only counted.
-    package func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeFault) {
+    package func write(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
         guard case .streaming(let framing, let before) = self.phase else { throw .outOfOrder }
         let count = bytes.count
         guard count > 0 else { return }
@@ -200,15 +200,15 @@ package final class HTTPExchange {
         }
     }
 
-    package func write(_ bytes: [UInt8]) async throws(HTTPExchangeFault) {
+    package func write(_ bytes: [UInt8]) async throws(HTTPExchangeError) {
         try await self.write(bytes[...])
     }
 
     /// Sends what was written so far without waiting for more, for responses that trickle.
-    package func flush() async throws(HTTPExchangeFault) { try await self.send([]) }
+    package func flush() async throws(HTTPExchangeError) { try await self.send([]) }
 
     /// Ends a response that was begun. One that has fewer bytes than its head states is cut off.
-    package func finish(trailers: FieldBlock = FieldBlock()) throws(HTTPExchangeFault) {
+    package func finish(trailers: HeaderBlock = HeaderBlock()) throws(HTTPExchangeError) {
         guard case .streaming(let framing, let written) = self.phase else { throw .outOfOrder }
         self.phase = .finished
         guard self.head.method != .head else { return }
@@ -246,12 +246,12 @@ package final class HTTPExchange {
 
     /// Goes on in WebSocket, which the client has asked for (RFC 6455 §4.2.2). The connection ends with the exchange.
     package func switchToWebSocket(
-        _ fields: FieldBlock
-    ) async throws(HTTPExchangeFault) -> WebSocketConnection {
+        _ headers: HeaderBlock
+    ) async throws(HTTPExchangeError) -> WebSocketConnection {
         guard case .awaited = self.phase, self.body == nil else { throw .outOfOrder }
         self.phase = .aborted
         self.isLast = true
-        OutgoingResponse(.switchingProtocols, fields: fields).append(
+        OutgoingResponse(.switchingProtocols, headers: headers).append(
             to: &self.messages.pending, date: [], framing: .none, connection: .upgrade)
         try await self.flush()
         return WebSocketConnection(self.messages)
@@ -259,7 +259,7 @@ package final class HTTPExchange {
 
     private func begin(
         _ response: OutgoingResponse, _ framing: OutgoingFraming
-    ) throws(HTTPExchangeFault) {
+    ) throws(HTTPExchangeError) {
         guard case .awaited = self.phase, !response.status.isInterim else { throw .outOfOrder }
         if self.server.isDraining.load(ordering: .relaxed) { self.isLast = true }
         // Some clients wait for 100 even without a body, and misread a final response that comes first.
@@ -277,8 +277,8 @@ package final class HTTPExchange {
             connection: self.isLast ? .close : persistent)
     }
 
-    private func send(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeFault) {
-        do throws(StreamFault) { try await self.messages.send(bytes) } catch {
+    private func send(_ bytes: ArraySlice<UInt8>) async throws(HTTPExchangeError) {
+        do throws(StreamError) { try await self.messages.send(bytes) } catch {
             self.isLast = true
             throw error == .deadlineExceeded ? .tooSlow : .connection(error)
         }
@@ -292,7 +292,7 @@ package final class HTTPExchange {
         switch self.phase {
         case .awaited:
             self.isLast = true
-            do throws(HTTPExchangeFault) {
+            do throws(HTTPExchangeError) {
                 try await self.respond(OutgoingResponse(.internalError))
             } catch {
                 return false
@@ -310,7 +310,7 @@ package final class HTTPExchange {
     /// Reads the rest of the body away, so that the next request can be found.
     private func discard(_ body: BodyReader) async {
         var left = self.settings.discardLimitBytes
-        do throws(BodyReader.Fault) {
+        do throws(BodyReader.Failure) {
             while !body.decoder.isEnded, left > 0 {
                 left -= try await body.read(upTo: 16_384, by: .distantFuture).count
             }

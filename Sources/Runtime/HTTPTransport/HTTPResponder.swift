@@ -29,9 +29,9 @@ package struct HTTPRequest: Sendable {
 }
 
 /// Why an exchange cannot go on. All but `bodyTooLarge` and the misuses end the connection.
-package enum HTTPExchangeFault: Error, Equatable, Sendable {
+package enum HTTPExchangeError: Error, Equatable, Sendable {
     /// The connection broke, or the server gave it up.
-    case connection(StreamFault)
+    case connection(StreamError)
     /// The client ended the stream inside the body.
     case bodyTruncated
     /// The chunks of the body are malformed.

@@ -31,10 +31,10 @@ package final class HTTPServer: Sendable {
 
     /// Listens on `address` and serves. Returns the address with the port that the system chose,
     /// where that was left to it. On a fault nothing listens.
-    package func start(on address: SocketAddress) async throws(StreamFault) -> SocketAddress {
+    package func start(on address: SocketAddress) async throws(StreamError) -> SocketAddress {
         var bound = address
         for lane in self.lanes {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 let listener = try self.environment.listen(on: bound, loop: lane.loop)
                 bound.port = listener.address.port
                 await lane.start(listener)
@@ -98,7 +98,7 @@ actor ServerLane {
 
     private func acceptConnections(of listener: any Listener) async {
         while true {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 self.admit(try await listener.accept())
             } catch .closed {
                 return
@@ -129,7 +129,7 @@ actor ServerLane {
     /// Nil, and the stream closed, when the two did not agree on a secure channel.
     private nonisolated func secured(_ stream: any ByteStream) async -> (any ByteStream)? {
         guard let security = self.security else { return stream }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             return try await security.secure(
                 stream, as: .server, deadline: self.loop.now + self.settings.handshakeTimeout)
         } catch {
@@ -177,7 +177,7 @@ actor ServerLane {
         standing.isIdle.store(true, ordering: .relaxed)
         held.rest { self.loop.spawn { await self.answer(held, channel, standing) } }
         var isTimeOver = false
-        do throws(StreamFault) { try await channel.readable(by: held.limit) } catch {
+        do throws(StreamError) { try await channel.readable(by: held.limit) } catch {
             isTimeOver = error == .deadlineExceeded
             if !isTimeOver { channel.close() }
         }
@@ -215,7 +215,7 @@ actor ServerLane {
         _ channel: any ByteStream, _ standing: ConnectionStanding, _ number: UInt64,
         until limit: Instant
     ) async {
-        do throws(StreamFault) { try await channel.readable(by: limit) } catch {
+        do throws(StreamError) { try await channel.readable(by: limit) } catch {
             channel.close()
             return await self.ended(number)
         }
@@ -237,13 +237,13 @@ actor ServerLane {
         }
         guard self.security == nil else { return }
         var response = OutgoingResponse(.unavailable)
-        response.fields.add("Retry-After", number: 1)
+        response.headers.add("Retry-After", number: 1)
         var text: [UInt8] = []
         response.append(
             to: &text, date: Array(HTTPDate.text(self.environment.wallClock).utf8),
             framing: .length(0), connection: .close)
         text.withUnsafeBytes { bytes in
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 _ = try stream.writeNow([bytes])
                 stream.finishWriting()
             } catch {

@@ -15,10 +15,10 @@ package struct HTTPServerSettings: Equatable, Sendable {
 
     /// What a client must send of a body, and take of a response, while we wait for it; a slower
     /// one is cut off.
-    package var leastBytesPerSecond = 1024
+    package var minBytesPerSecond = 1024
     /// The waiting time over which that rate is measured.
     package var rateWindow: Duration = .seconds(30)
-    /// How long a client may take less of a response, or nothing, while the server has room: people
+    /// How long a client may take less of a response, or nothing, while the server has room: users
     /// pause downloads and films.
     package var longestPause: Duration = .seconds(3_600)
 

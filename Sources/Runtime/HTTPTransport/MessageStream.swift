@@ -35,16 +35,16 @@ final class MessageStream {
     ///   - longestPause: how long the peer may take less than the least rate while there is room.
     ///   - hasRoom: asked once in each window of the rate.
     init(
-        _ stream: any ByteStream, receiveLimitBytes: Int, leastBytesPerSecond: Int,
+        _ stream: any ByteStream, receiveLimitBytes: Int, minBytesPerSecond: Int,
         rateWindow: Duration, longestPause: Duration = .zero,
         hasRoom: @escaping () -> Bool = { false }
     ) {
         self.stream = stream
         self.loop = stream.loop
         self.received = ByteQueue(limitBytes: receiveLimitBytes)
-        self.incoming = RateGauge(leastBytesPerSecond: leastBytesPerSecond, window: rateWindow)
+        self.incoming = RateGauge(minBytesPerSecond: minBytesPerSecond, window: rateWindow)
         self.outgoing = RateGauge(
-            leastBytesPerSecond: leastBytesPerSecond, window: rateWindow,
+            minBytesPerSecond: minBytesPerSecond, window: rateWindow,
             longestPause: longestPause)
         self.hasRoom = hasRoom
     }
@@ -52,7 +52,7 @@ final class MessageStream {
     // MARK: Receiving
 
     /// Reads what has arrived into the queue. Nil: nothing yet. 0: the peer has ended.
-    func fillNow() throws(StreamFault) -> Int? {
+    func fillNow() throws(StreamError) -> Int? {
         let room = self.received.room()
         invariant(!room.isEmpty, "parsers refuse before the receive queue is full")
         guard let count = try self.stream.readNow(into: room) else { return nil }
@@ -62,7 +62,7 @@ final class MessageStream {
     }
 
     /// Reads what has arrived straight into its place.
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         guard let count = try self.stream.readNow(into: buffer) else { return nil }
         self.unyieldedBytes += count
         return count
@@ -72,19 +72,19 @@ final class MessageStream {
     func bodyMoved(_ count: Int) { self.incoming.moved(count) }
 
     /// Returns when there may be something to read.
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         try await self.flush()
         self.unyieldedBytes = 0
         try await self.stream.readable(by: deadline)
     }
 
     /// The same inside a body, where the peer is held to the least rate.
-    func bodyReadable(by deadline: Instant) async throws(StreamFault) {
+    func bodyReadable(by deadline: Instant) async throws(StreamError) {
         try await self.flush()
         self.unyieldedBytes = 0
         let start = self.loop.now
         guard start < deadline else { throw .deadlineExceeded }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await self.stream.readable(by: min(deadline, self.incoming.deadline(now: start)))
         } catch .deadlineExceeded {
             // Whether that was too slow is decided over the whole window.
@@ -99,12 +99,12 @@ final class MessageStream {
     var hasPending: Bool { self.sent < self.pending.count }
 
     /// Sends all that is pending.
-    func flush(by deadline: Instant = .distantFuture) async throws(StreamFault) {
+    func flush(by deadline: Instant = .distantFuture) async throws(StreamError) {
         while !(try self.flushNow()) { try await self.writable(by: deadline) }
     }
 
     /// Sends what can leave now; true when nothing is left.
-    func flushNow() throws(StreamFault) -> Bool {
+    func flushNow() throws(StreamError) -> Bool {
         if self.hasPending { _ = try self.sendNow([]) }
         return !self.hasPending
     }
@@ -113,7 +113,7 @@ final class MessageStream {
     /// between two bytes that leave.
     func send(
         _ bytes: ArraySlice<UInt8>, by deadline: Instant = .distantFuture
-    ) async throws(StreamFault) {
+    ) async throws(StreamError) {
         var done = 0
         while done < bytes.count || self.hasPending {
             let taken = try self.sendNow(bytes.dropFirst(done))
@@ -130,13 +130,13 @@ final class MessageStream {
     }
 
     /// Sends what can leave now of the pending bytes and of `bytes` behind them.
-    func sendNow(_ bytes: ArraySlice<UInt8>) throws(StreamFault) -> Taken {
+    func sendNow(_ bytes: ArraySlice<UInt8>) throws(StreamError) -> Taken {
         let unsent = self.pending.count - self.sent
         let result = self.pending.withUnsafeBytes { pending in
-            bytes.withUnsafeBytes { bytes -> Result<Int, StreamFault> in
+            bytes.withUnsafeBytes { bytes -> Result<Int, StreamError> in
                 let first = UnsafeRawBufferPointer(rebasing: pending[self.sent...])
                 let buffers = first.isEmpty ? [bytes] : bytes.isEmpty ? [first] : [first, bytes]
-                do throws(StreamFault) { return .success(try self.stream.writeNow(buffers)) } catch
+                do throws(StreamError) { return .success(try self.stream.writeNow(buffers)) } catch
                 {
                     return .failure(error)
                 }
@@ -152,11 +152,11 @@ final class MessageStream {
     }
 
     /// Waits until more can leave, and holds the peer to the least rate where room is short.
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         self.unyieldedBytes = 0
         let start = self.loop.now
         guard start < deadline else { throw .deadlineExceeded }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await self.stream.writable(by: min(deadline, self.outgoing.deadline(now: start)))
         } catch .deadlineExceeded {
             // Whether that was too slow is decided over the whole window.
@@ -183,7 +183,7 @@ final class MessageStream {
     var mustYield: Bool { self.unyieldedBytes >= Self.yieldAfterBytes }
 
     /// Lets others onto the loop.
-    func yield() async throws(StreamFault) {
+    func yield() async throws(StreamError) {
         self.unyieldedBytes = 0
         do { try await self.loop.sleep(for: .zero) } catch { throw .closed }
     }
@@ -199,7 +199,7 @@ final class MessageStream {
     /// reset overtakes the answer (RFC 9112 §9.6).
     func linger(limitBytes: Int, timeout: Duration) async {
         let deadline = self.loop.now + timeout
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await self.flush(by: deadline)
             self.stream.finishWriting()
             self.received.consume(self.received.count)

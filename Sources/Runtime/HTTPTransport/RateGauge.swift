@@ -4,19 +4,19 @@ import Primitives
 /// or takes a byte now and then must not hold a connection and its memory.
 struct RateGauge {
     /// What must move in each window of waiting.
-    private let leastBytes: Int
+    private let minBytes: Int
     private let window: Duration
     /// Windows in a row that may pass too slowly while there is room.
-    private let mostSlowWindows: Int
+    private let maxSlowWindows: Int
     private var waited = Duration.zero
     private var moved = 0
     private var slowWindows = 0
 
     /// - Parameter longestPause: how long the other side may stay below the rate while there is room.
-    init(leastBytesPerSecond: Int, window: Duration, longestPause: Duration = .zero) {
-        self.leastBytes = leastBytesPerSecond * max(1, Int(window.components.seconds))
+    init(minBytesPerSecond: Int, window: Duration, longestPause: Duration = .zero) {
+        self.minBytes = minBytesPerSecond * max(1, Int(window.components.seconds))
         self.window = window
-        self.mostSlowWindows = Int(longestPause / window)
+        self.maxSlowWindows = Int(longestPause / window)
     }
 
     mutating func moved(_ count: Int) { self.moved += count }
@@ -31,10 +31,10 @@ struct RateGauge {
     ) -> Bool {
         self.waited += end - start
         guard self.waited >= self.window else { return true }
-        let isFast = self.moved >= self.leastBytes
+        let isFast = self.moved >= self.minBytes
         self.waited = .zero
         self.moved = 0
         self.slowWindows = isFast ? 0 : self.slowWindows + 1
-        return isFast || self.slowWindows <= self.mostSlowWindows && hasRoom()
+        return isFast || self.slowWindows <= self.maxSlowWindows && hasRoom()
     }
 }

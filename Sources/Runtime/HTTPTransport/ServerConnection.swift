@@ -99,13 +99,13 @@ final class ServerConnection {
         self.isSecure = isSecure
         self.messages = MessageStream(
             stream, receiveLimitBytes: settings.limits.headBytes + 1024,
-            leastBytesPerSecond: settings.leastBytesPerSecond, rateWindow: settings.rateWindow,
+            minBytesPerSecond: settings.minBytesPerSecond, rateWindow: settings.rateWindow,
             longestPause: settings.longestPause, hasRoom: { server.hasRoom })
     }
 
     /// - Parameter held: a request that has waited and is answered first.
     func serve(isFresh: Bool, first held: HeldRequest? = nil) async -> End {
-        do throws(StreamFault) {
+        do throws(StreamError) {
             if let held {
                 // A client that says no more has gone. Then nobody needs the answer.
                 if try self.messages.fillNow() != 0, await self.exchange(held.head, held) {
@@ -125,7 +125,7 @@ final class ServerConnection {
 
     /// Answers a request that has waited, while another task waits for the client to say something.
     func answer(_ held: HeldRequest) async -> End {
-        do throws(StreamFault) {
+        do throws(StreamError) {
             if await self.exchange(held.head, held, mayRead: false) {
                 try await self.messages.flush()
                 return .resting(until: self.messages.loop.now + self.settings.idleTimeout)
@@ -139,7 +139,7 @@ final class ServerConnection {
         return .over
     }
 
-    private func serveRequests(isFresh: Bool) async throws(StreamFault) {
+    private func serveRequests(isFresh: Bool) async throws(StreamError) {
         // A fresh connection has to say something soon; later ones may idle.
         var deadline =
             isFresh ? self.messages.loop.now + self.settings.headTimeout : .distantFuture
@@ -163,7 +163,7 @@ final class ServerConnection {
 
     /// Waits for more bytes of a head; false when there will be none. `deadline` is that of the
     /// head, or far away when none was set for it.
-    private func receive(_ deadline: inout Instant) async throws(StreamFault) -> Bool {
+    private func receive(_ deadline: inout Instant) async throws(StreamError) -> Bool {
         let isBetweenRequests = self.messages.received.isEmpty
         if try !self.messages.flushNow() { try await self.messages.flush() }
         if let count = try self.messages.fillNow() { return count > 0 }
@@ -177,7 +177,7 @@ final class ServerConnection {
                 try await self.messages.readable(by: min(deadline, now + self.settings.idleTimeout))
                 return true
             }
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try await self.messages.readable(by: now + Self.wakefulTime)
                 return true
             } catch .deadlineExceeded {
@@ -189,7 +189,7 @@ final class ServerConnection {
         if deadline == .distantFuture {
             deadline = self.messages.loop.now + self.settings.headTimeout
         }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await self.messages.readable(by: deadline)
         } catch .deadlineExceeded {
             await self.refuse(with: .requestTimeout)

@@ -12,25 +12,25 @@ package final class WebSocketConnection {
     private var isOver = false
     /// Texts that the client has sent, and nobody has read. Most clients send none.
     private var texts: [String] = []
-    private static let mostTexts = 16
+    private static let maxTexts = 16
 
     init(_ messages: MessageStream) { self.messages = messages }
 
     /// Sends a text. Throws if the client is gone.
-    package func send(_ text: String) async throws(StreamFault) {
+    package func send(_ text: String) async throws(StreamError) {
         try await self.send(WebSocketFrame(.text, Array(text.utf8)))
     }
 
     /// Keeps proxies from closing the connection.
-    package func ping() async throws(StreamFault) { try await self.send(WebSocketFrame(.ping)) }
+    package func ping() async throws(StreamError) { try await self.send(WebSocketFrame(.ping)) }
 
-    private func send(_ frame: WebSocketFrame) async throws(StreamFault) {
+    private func send(_ frame: WebSocketFrame) async throws(StreamError) {
         try await self.messages.send(
             frame.bytes[...], by: self.messages.loop.now + Self.sendTimeout)
     }
 
     /// Answers what the client has sent by now. False when the connection is over.
-    package func answer() async throws(StreamFault) -> Bool {
+    package func answer() async throws(StreamError) -> Bool {
         while !self.isOver {
             switch WebSocketFrame.parse(self.messages.received.bytes) {
             case .frame(let frame, let consumed):
@@ -41,7 +41,7 @@ package final class WebSocketConnection {
                     self.isOver = true
                     try await self.send(WebSocketFrame(.close, frame.payload))
                 case .text:
-                    if self.texts.count < Self.mostTexts {
+                    if self.texts.count < Self.maxTexts {
                         self.texts.append(String(decoding: frame.payload, as: UTF8.self))
                     }
                 case .binary, .pong: break
@@ -59,7 +59,7 @@ package final class WebSocketConnection {
     }
 
     /// Waits for a text of the client. Nil when the connection is over.
-    package func nextText(by deadline: Instant) async throws(StreamFault) -> String? {
+    package func nextText(by deadline: Instant) async throws(StreamError) -> String? {
         while try await self.answer() {
             if !self.texts.isEmpty { return self.texts.removeFirst() }
             try await self.messages.readable(by: deadline)

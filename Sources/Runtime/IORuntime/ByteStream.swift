@@ -37,16 +37,16 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 /// writer may wait at a time. After `close` every call throws `.closed`, and who waits is woken.
 package protocol ByteStream: AnyObject, Sendable {
     /// Reads what has arrived, up to the buffer's size. Nil: nothing yet. 0: the peer has ended.
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int?
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int?
 
     /// Returns when `readNow` may return something else than nil.
-    func readable(by deadline: Instant) async throws(StreamFault)
+    func readable(by deadline: Instant) async throws(StreamError)
 
     /// Takes bytes of `buffers` in order and says how many; 0 when none can leave now.
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int
 
     /// Returns when `writeNow` may take bytes again.
-    func writable(by deadline: Instant) async throws(StreamFault)
+    func writable(by deadline: Instant) async throws(StreamError)
 
     /// Says that no more will be written, once what was taken has left.
     func finishWriting()
@@ -68,13 +68,13 @@ extension ByteStream {
 
 package protocol Listener: AnyObject, Sendable {
     /// The next connection. Throws `.closed` after `close`.
-    func accept() async throws(StreamFault) -> any ByteStream
+    func accept() async throws(StreamError) -> any ByteStream
     /// With the port that the system chose.
     var address: SocketAddress { get }
     func close()
 }
 
-package enum StreamFault: Error, Equatable, Sendable {
+package enum StreamError: Error, Equatable, Sendable {
     /// Nobody listens there: what a peer process that has ended looks like.
     case refused(SocketAddress)
     /// The peer gave the connection up in the middle.
@@ -94,7 +94,7 @@ package enum StreamFault: Error, Equatable, Sendable {
 
 extension ByteStream {
     /// Writes all of `bytes`, waiting as often as needed.
-    package func write(_ bytes: [UInt8], by deadline: Instant) async throws(StreamFault) {
+    package func write(_ bytes: [UInt8], by deadline: Instant) async throws(StreamError) {
         var written = 0
         while written < bytes.count {
             let taken = try self.takeNow(bytes[written...])
@@ -103,9 +103,9 @@ extension ByteStream {
         }
     }
 
-    private func takeNow(_ bytes: ArraySlice<UInt8>) throws(StreamFault) -> Int {
-        let result: Result<Int, StreamFault> = bytes.withUnsafeBytes { buffer in
-            do throws(StreamFault) { return .success(try self.writeNow([buffer])) } catch {
+    private func takeNow(_ bytes: ArraySlice<UInt8>) throws(StreamError) -> Int {
+        let result: Result<Int, StreamError> = bytes.withUnsafeBytes { buffer in
+            do throws(StreamError) { return .success(try self.writeNow([buffer])) } catch {
                 return .failure(error)
             }
         }

@@ -61,7 +61,7 @@ package final class ChildProcess: Sendable {
     /// - Parameter input: a descriptor; -1: the child reads nothing.
     init(
         _ command: ChildCommand, input: Int32, on loop: EpollLoop
-    ) throws(ProcessFault) {
+    ) throws(ProcessError) {
         let output = try OutputTarget(command.output, inherited: STDOUT_FILENO)
         defer { output.close() }
         let errors = try OutputTarget(command.errors, inherited: STDERR_FILENO)
@@ -108,7 +108,7 @@ package final class ChildProcess: Sendable {
     private func ended(by deadline: Instant) async {
         // A copy, so that any number of tasks can wait.
         let copy = holdfast_duplicate(self.handle)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             guard copy >= 0 else { throw .system(call: "fcntl", errno: -copy) }
             let end = try Descriptor(adopting: copy, on: self.loop)
             defer { end.close() }
@@ -136,7 +136,7 @@ package final class ChildProcess: Sendable {
 
     private static func spawn(
         _ command: ChildCommand, input: Int32, output: Int32, errors: Int32
-    ) throws(ProcessFault) -> Int32 {
+    ) throws(ProcessError) -> Int32 {
         let variables = (command.environment ?? ProgramEnvironment.variables)
             .sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         let result = withCStrings([command.program] + command.arguments) { arguments in
@@ -153,14 +153,14 @@ package final class ChildProcess: Sendable {
     }
 }
 
-package enum ProcessFault: Error, Equatable, Sendable {
+package enum ProcessError: Error, Equatable, Sendable {
     case notStarted(program: String, errno: Int32)
     case input(call: String, errno: Int32)
     case output(call: String, errno: Int32)
 }
 
 extension RealEnvironment {
-    package func start(_ command: ChildCommand) async throws(ProcessFault) -> ChildProcess {
+    package func start(_ command: ChildCommand) async throws(ProcessError) -> ChildProcess {
         let loop = self.ours(self.loops[0])
         var input: Int32 = -1
         if !command.input.isEmpty {
@@ -171,7 +171,7 @@ extension RealEnvironment {
         }
         defer { if input >= 0 { Glibc.close(input) } }
         let descriptor = input
-        return try await loop.run { () async throws(ProcessFault) -> ChildProcess in
+        return try await loop.run { () async throws(ProcessError) -> ChildProcess in
             try ChildProcess(command, input: descriptor, on: loop)
         }
     }
@@ -184,7 +184,7 @@ private struct OutputTarget {
     private let reader: Int32?
     private let limitBytes: Int
 
-    init(_ output: ChildCommand.Output, inherited: Int32) throws(ProcessFault) {
+    init(_ output: ChildCommand.Output, inherited: Int32) throws(ProcessError) {
         var reader: Int32 = -1
         var limitBytes = 0
         switch output {
@@ -209,11 +209,11 @@ private struct OutputTarget {
     func close() { if self.isOwned { Glibc.close(self.number) } }
 
     /// Begins to read what the child will write.
-    func capture(on loop: EpollLoop) throws(ProcessFault) -> CapturedOutput? {
+    func capture(on loop: EpollLoop) throws(ProcessError) -> CapturedOutput? {
         guard let reader = self.reader else { return nil }
         // The child's end must block as a terminal or a file would.
         _ = holdfast_set_blocking(self.number)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let descriptor = try Descriptor(adopting: reader, on: loop)
             return CapturedOutput(descriptor, limitBytes: self.limitBytes)
         } catch { throw .output(call: "epoll_ctl", errno: ENOSPC) }
@@ -230,7 +230,7 @@ private final class CapturedOutput: Sendable {
             var kept: [UInt8] = []
             var piece = [UInt8](repeating: 0, count: 64 << 10)
             while true {
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     try await descriptor.ready(.reading, by: .never)
                 } catch { return kept }
                 let count = read(descriptor.number, &piece, piece.count)

@@ -6,7 +6,7 @@ extension Descriptor {
     /// recv(2); see `ByteStream.readNow`.
     func receive(
         into buffer: UnsafeMutableRawBufferPointer, from peer: SocketAddress
-    ) throws(StreamFault) -> Int? {
+    ) throws(StreamError) -> Int? {
         invariant(buffer.count > 0, "a read asks for something, as 0 means the end")
         guard try self.mayTry(.reading) else { return nil }
         while true {
@@ -33,7 +33,7 @@ extension Descriptor {
     /// sendmsg(2) of buffers of `total` bytes; see `ByteStream.writeNow`.
     func send(
         _ buffers: UnsafeBufferPointer<iovec>, total: Int, to peer: SocketAddress
-    ) throws(StreamFault) -> Int {
+    ) throws(StreamError) -> Int {
         guard try self.mayTry(.writing) else { return 0 }
         if let failure = self.failure { throw failure }
         guard total > 0, let first = buffers.baseAddress else { return 0 }
@@ -71,14 +71,14 @@ extension Descriptor {
         }
     }
 
-    private func broke(call: String, _ error: Int32, _ peer: SocketAddress) -> StreamFault {
-        let fault = StreamFault(call: call, errno: error, peer: peer)
-        self.failure = fault
-        return fault
+    private func broke(call: String, _ error: Int32, _ peer: SocketAddress) -> StreamError {
+        let failure = StreamError(call: call, errno: error, peer: peer)
+        self.failure = failure
+        return failure
     }
 }
 
-extension StreamFault {
+extension StreamError {
     /// What the error of a call on a socket means to a protocol.
     init(call: String, errno error: Int32, peer: SocketAddress) {
         switch error {

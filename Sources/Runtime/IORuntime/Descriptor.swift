@@ -45,17 +45,17 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
     /// short read does not mean that there is nothing to learn.
     private(set) var hasEnded = false
     /// What broke the stream. The kernel tells it once, to whichever call comes first.
-    var failure: StreamFault?
+    var failure: StreamError?
     var timerPosition = TimerHeap.nowhere
 
     /// Takes `number` over, also when this fails. The caller is on `loop`.
     init(
         adopting number: Int32, on loop: EpollLoop, isWritable: Bool = false
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         self.loop = loop
         self.number = number
         self.writing = Side(isReady: isWritable)
-        do throws(StreamFault) { self.token = try loop.watch(number, for: self) } catch {
+        do throws(StreamError) { self.token = try loop.watch(number, for: self) } catch {
             Glibc.close(number)
             throw error
         }
@@ -81,7 +81,7 @@ final class Descriptor: TimerTarget, @unchecked Sendable {
 
 extension Descriptor {
     /// Checks that the caller may try at all. False: there is nothing to do now.
-    func mayTry(_ direction: Direction) throws(StreamFault) -> Bool {
+    func mayTry(_ direction: Direction) throws(StreamError) -> Bool {
         self.loop.checkIsolated()
         guard self.number != Self.closedNumber else { throw .closed }
         return self.withSide(direction) { side in
@@ -120,7 +120,7 @@ extension Descriptor {
 
 extension Descriptor {
     /// Returns when trying makes sense; one waiter for each direction.
-    func ready(_ direction: Direction, by deadline: Instant) async throws(StreamFault) {
+    func ready(_ direction: Direction, by deadline: Instant) async throws(StreamError) {
         if try self.mayTry(direction) { return }
         if self.withSide(direction, { $0.isReady }) {
             await self.loop.nextTurn()

@@ -30,13 +30,13 @@ package protocol Environment: AnyObject, Sendable {
     /// Opens a TCP connection, served by `loop`. Small writes leave at once (TCP_NODELAY).
     func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
-    ) async throws(StreamFault) -> any ByteStream
+    ) async throws(StreamError) -> any ByteStream
 
     /// Listens for TCP connections; accepted streams are served by `loop`. Several loops may listen
     /// on one address, and the system spreads connections over them. Port 0 picks a free port.
     func listen(
         on address: SocketAddress, loop: any EventLoop
-    ) throws(StreamFault) -> any Listener
+    ) throws(StreamError) -> any Listener
 
     /// Has another process do work on bytes that nobody trusts. It can do nothing but compute, within limits.
     func isolate(_ work: IsolatedWork, by deadline: Instant) async -> IsolatedResult
@@ -97,11 +97,11 @@ package struct SpawnedTask: Sendable {
 }
 
 extension Environment {
-    package func blocking<Value: Sendable, Fault: Error>(
-        _ lane: BlockingLane, throwing work: @escaping @Sendable () throws(Fault) -> Value
-    ) async throws(Fault) -> Value {
-        let result: Result<Value, Fault> = await self.blocking(lane) {
-            do throws(Fault) { return .success(try work()) } catch { return .failure(error) }
+    package func blocking<Value: Sendable, Failure: Error>(
+        _ lane: BlockingLane, throwing work: @escaping @Sendable () throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
+        let result: Result<Value, Failure> = await self.blocking(lane) {
+            do throws(Failure) { return .success(try work()) } catch { return .failure(error) }
         }
         return try result.get()
     }

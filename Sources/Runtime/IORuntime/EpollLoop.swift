@@ -129,12 +129,12 @@ extension EpollLoop {
     }
 
     /// Runs `work` as a task of this loop and resumes the caller where it was.
-    func run<Value: Sendable, Fault: Error>(
-        _ work: @escaping @Sendable () async throws(Fault) -> Value
-    ) async throws(Fault) -> Value {
+    func run<Value: Sendable, Failure: Error>(
+        _ work: @escaping @Sendable () async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
         if self.isCurrent { return try await work() }
-        let task = Task(executorPreference: self) { () async -> Result<Value, Fault> in
-            do throws(Fault) { return .success(try await work()) } catch { return .failure(error) }
+        let task = Task(executorPreference: self) { () async -> Result<Value, Failure> in
+            do throws(Failure) { return .success(try await work()) } catch { return .failure(error) }
         }
         return try await task.value.get()
     }
@@ -242,7 +242,7 @@ extension EpollLoop {
 
 extension EpollLoop {
     /// Watches `number` for `descriptor`; the result names it until `forget`.
-    func watch(_ number: Int32, for descriptor: Descriptor) throws(StreamFault) -> UInt64 {
+    func watch(_ number: Int32, for descriptor: Descriptor) throws(StreamError) -> UInt64 {
         self.checkIsolated()
         let token = self.descriptors.insert(descriptor)
         let result = holdfast_epoll_add(self.epoll, number, token)

@@ -3,29 +3,29 @@ import Primitives
 /// The files of a node. Every call may block. Nothing is durable before the `sync` that covers it:
 /// bytes by `File.sync`, names by `syncDirectory`.
 package protocol FileSystem: AnyObject, Sendable {
-    func open(_ path: String, _ mode: FileMode) throws(FileFault) -> any File
+    func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File
     /// The names in a directory, sorted, without `.` and `..`.
-    func list(_ directory: String) throws(FileFault) -> [String]
+    func list(_ directory: String) throws(FileError) -> [String]
     /// Nil when nothing is there.
-    func status(_ path: String) throws(FileFault) -> FileStatus?
+    func status(_ path: String) throws(FileError) -> FileStatus?
     /// What has this very name: a symbolic link is not followed. Nil when nothing is there.
-    func kind(_ path: String) throws(FileFault) -> FileKind?
+    func kind(_ path: String) throws(FileError) -> FileKind?
     /// Makes a directory and those above it; fine when it is there already.
-    func makeDirectory(_ path: String) throws(FileFault)
+    func makeDirectory(_ path: String) throws(FileError)
     /// Replaces what has the name `to`.
-    func rename(_ from: String, to: String) throws(FileFault)
+    func rename(_ from: String, to: String) throws(FileError)
     /// Removes a file.
-    func remove(_ path: String) throws(FileFault)
+    func remove(_ path: String) throws(FileError)
     /// Removes a directory with all that it holds; fine when it is not there.
-    func removeTree(_ path: String) throws(FileFault)
-    func syncDirectory(_ path: String) throws(FileFault)
+    func removeTree(_ path: String) throws(FileError)
+    func syncDirectory(_ path: String) throws(FileError)
     /// Reads a pipe or a device to its end. Nil for anything else. Throws if there are more than `limit` bytes.
-    func streamedContents(of path: String, limit: Int) throws(FileFault) -> [UInt8]?
-    func makeExecutable(_ path: String) throws(FileFault)
+    func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]?
+    func makeExecutable(_ path: String) throws(FileError)
     /// Sets when a file was last modified.
-    func setModified(_ path: String, to time: Timestamp) throws(FileFault)
+    func setModified(_ path: String, to time: Timestamp) throws(FileError)
     /// Bytes that the file system of `path` has, and has free for us.
-    func space(_ path: String) throws(FileFault) -> (totalBytes: UInt64, freeBytes: UInt64)
+    func space(_ path: String) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64)
 }
 
 package enum FileMode: Sendable, Equatable {
@@ -68,38 +68,38 @@ package protocol File: AnyObject, Sendable {
     /// Reads up to `buffer.count` bytes at `offset`; fewer only at the end of the file.
     func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int
+    ) throws(FileError) -> Int
     /// Reads whole blocks from the device itself, whatever the system's cache holds for clean; where
     /// the file system cannot do so, as `read` does. Fewer bytes only at the end of the file.
     ///
     /// - Precondition: address, size and offset are multiples of `BlockBuffer.blockBytes`.
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int
+    ) throws(FileError) -> Int
     /// Writes all buffers one behind the other at `offset`, extending the file as needed.
-    func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileFault)
+    func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileError)
     /// Writes whole blocks, taken by the device from where they lie, without a copy in the system's
     /// cache; where the file system cannot do so, as `write` does. No more durable than `write`.
     ///
     /// - Precondition: address, size and offset are multiples of `BlockBuffer.blockBytes`.
-    func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileFault)
+    func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileError)
     /// Makes the bytes, and the size needed to read them, survive a power cut (fdatasync).
     /// After a fault from here the file's contents on disk are unknown: never call it again.
-    func sync() throws(FileFault)
+    func sync() throws(FileError)
     /// Asks the system to begin writing the range out, without waiting.
-    func startWriteback(_ range: Range<UInt64>) throws(FileFault)
-    func truncate(to sizeBytes: UInt64) throws(FileFault)
+    func startWriteback(_ range: Range<UInt64>) throws(FileError)
+    func truncate(to sizeBytes: UInt64) throws(FileError)
     /// Reserves disk space for the range without changing the size.
-    func preallocate(_ range: Range<UInt64>) throws(FileFault)
+    func preallocate(_ range: Range<UInt64>) throws(FileError)
     /// Gives the range's disk space back; it reads as zeros.
-    func punchHole(_ range: Range<UInt64>) throws(FileFault)
-    func sizeBytes() throws(FileFault) -> UInt64
+    func punchHole(_ range: Range<UInt64>) throws(FileError)
+    func sizeBytes() throws(FileError) -> UInt64
     /// Takes an exclusive lock that ends with the process; false when another process holds it.
-    func tryLock() throws(FileFault) -> Bool
+    func tryLock() throws(FileError) -> Bool
     func close()
 }
 
-package enum FileFault: Error, Equatable, Sendable {
+package enum FileError: Error, Equatable, Sendable {
     case notFound(path: String)
     case exists(path: String)
     case full(path: String)
@@ -109,13 +109,13 @@ package enum FileFault: Error, Equatable, Sendable {
 extension File {
     package func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         BlockBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
         return try self.read(into: blocks, at: offset)
     }
 
     /// Reads `count` bytes at `offset` from the device itself; fewer only at the end of the file.
-    package func readDirectly(_ count: Int, at offset: UInt64) throws(FileFault) -> [UInt8] {
+    package func readDirectly(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
         guard count > 0 else { return [] }
         let before = Int(offset % UInt64(BlockBuffer.blockBytes))
         let buffer = BlockBuffer(capacityBytes: before + count)
@@ -125,14 +125,14 @@ extension File {
 
     package func writeBlocks(
         _ blocks: UnsafeRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) {
+    ) throws(FileError) {
         BlockBuffer.check(blocks, at: offset)
         try self.write([blocks], at: offset)
     }
 
-    package func write(_ bytes: [UInt8], at offset: UInt64) throws(FileFault) {
-        let result: Result<Void, FileFault> = bytes.withUnsafeBytes { buffer in
-            do throws(FileFault) { return .success(try self.write([buffer], at: offset)) } catch {
+    package func write(_ bytes: [UInt8], at offset: UInt64) throws(FileError) {
+        let result: Result<Void, FileError> = bytes.withUnsafeBytes { buffer in
+            do throws(FileError) { return .success(try self.write([buffer], at: offset)) } catch {
                 return .failure(error)
             }
         }
@@ -140,27 +140,27 @@ extension File {
     }
 
     /// Reads `count` bytes at `offset`; fewer only at the end of the file.
-    package func read(_ count: Int, at offset: UInt64) throws(FileFault) -> [UInt8] {
-        var fault: FileFault?
+    package func read(_ count: Int, at offset: UInt64) throws(FileError) -> [UInt8] {
+        var failure: FileError?
         let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
-            do throws(FileFault) {
+            do throws(FileError) {
                 initialized = try self.read(into: UnsafeMutableRawBufferPointer(buffer), at: offset)
-            } catch { fault = error }
+            } catch { failure = error }
         }
-        if let fault { throw fault }
+        if let failure { throw failure }
         return bytes
     }
 }
 
 extension FileSystem {
     /// For file systems that have only files.
-    package func streamedContents(of path: String, limit: Int) throws(FileFault) -> [UInt8]? { nil }
+    package func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]? { nil }
 
     /// Makes a directory and those above it so that a power cut does not take their names away.
     ///
     /// The name in the directory above is synced even where it was there already: a process that
     /// died between making and syncing has left it.
-    package func makeDirectoryDurably(_ path: String) throws(FileFault) {
+    package func makeDirectoryDurably(_ path: String) throws(FileError) {
         let slash = path.lastByteIndex(of: "/")
         let parent = slash.map { String(path[..<$0]) } ?? "."
         if !parent.isEmpty, parent != ".", try self.status(parent) == nil {
@@ -171,7 +171,7 @@ extension FileSystem {
     }
 
     /// The whole content of a file of at most `limit` bytes, or what a pipe has until its end.
-    package func contents(of path: String, limit: Int = 16 << 20) throws(FileFault) -> [UInt8] {
+    package func contents(of path: String, limit: Int = 16 << 20) throws(FileError) -> [UInt8] {
         // Pipes have neither a size nor positions.
         if let bytes = try self.streamedContents(of: path, limit: limit) { return bytes }
         let file = try self.open(path, .read)
@@ -185,11 +185,11 @@ extension FileSystem {
 
     /// Replaces a small file so that a crash leaves the old content or the new, never a mixture:
     /// a temporary file beside it, sync, rename, sync of the directory.
-    package func replace(_ path: String, with bytes: [UInt8]) throws(FileFault) {
+    package func replace(_ path: String, with bytes: [UInt8]) throws(FileError) {
         let temporary = path + ".new"
         if try self.status(temporary) != nil { try self.remove(temporary) }
         let file = try self.open(temporary, .create)
-        do throws(FileFault) {
+        do throws(FileError) {
             try file.write(bytes, at: 0)
             try file.sync()
             file.close()

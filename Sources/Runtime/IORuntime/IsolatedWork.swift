@@ -31,7 +31,7 @@ extension RealEnvironment {
         command.output = .captured(limitBytes: work.outputLimitBytes)
         command.errors = .discarded
         let child: ChildProcess
-        do throws(ProcessFault) { child = try await self.start(command) } catch {
+        do throws(ProcessError) { child = try await self.start(command) } catch {
             return .unavailable
         }
         guard let status = await child.exitStatus(by: deadline) else {

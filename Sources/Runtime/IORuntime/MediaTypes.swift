@@ -10,7 +10,7 @@ package struct MediaTypes: Sendable {
     /// It is constant data like Unicode's tables, so simulated nodes use it too. Commands must not
     /// depend on it, because it may differ between replicas.
     package static let system: MediaTypes = {
-        do throws(FileFault) {
+        do throws(FileError) {
             let bytes = try PosixFileSystem().contents(of: MediaTypes.systemPath)
             return MediaTypes(parsing: String(decoding: bytes, as: UTF8.self))
         } catch { return MediaTypes(parsing: "") }

@@ -26,18 +26,18 @@ struct NumericAddress: Sendable {
         }
     }
 
-    private struct ResolverFault: Error {}
+    private struct ResolverError: Error {}
 
     private static func resolve(
         _ address: SocketAddress, numeric: Bool
-    ) -> Result<[NumericAddress], ResolverFault> {
+    ) -> Result<[NumericAddress], ResolverError> {
         withUnsafeTemporaryAllocation(
             of: holdfast_address.self, capacity: Self.addressesPerName
         ) { found in
-            guard let space = found.baseAddress else { return .failure(ResolverFault()) }
+            guard let space = found.baseAddress else { return .failure(ResolverError()) }
             let count = holdfast_resolve(
                 address.host, address.port, numeric, space, Int32(found.count))
-            guard count >= 0 else { return .failure(ResolverFault()) }
+            guard count >= 0 else { return .failure(ResolverError()) }
             return .success(found.prefix(Int(count)).map(NumericAddress.init))
         }
     }
@@ -68,7 +68,7 @@ final class NameLookup: TimerTarget, @unchecked Sendable {
     /// The addresses of `name`. The caller is on `loop`; the resolver blocks a thread of `pool`.
     static func addresses(
         of name: SocketAddress, on loop: EpollLoop, pool: BlockingPool, deadline: Instant
-    ) async throws(StreamFault) -> [NumericAddress] {
+    ) async throws(StreamError) -> [NumericAddress] {
         let lookup = NameLookup()
         let found = await withUnsafeContinuation { waiter in
             lookup.waiter = waiter

@@ -43,19 +43,19 @@ final class PosixFile: File {
 
     func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         self.checkOpen()
         var done = 0
         while done < buffer.count, let base = buffer.baseAddress {
             let count = pread(
                 self.number, base + done, buffer.count - done, off_t(offset) + off_t(done))
             if count == 0 { break }
-            if count > 0 { done += count } else if errno != EINTR { throw self.fault("pread") }
+            if count > 0 { done += count } else if errno != EINTR { throw self.failure("pread") }
         }
         return done
     }
 
-    func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileFault) {
+    func write(_ buffers: [UnsafeRawBufferPointer], at offset: UInt64) throws(FileError) {
         self.checkOpen()
         var vectors = buffers.filter { !$0.isEmpty }.map { buffer in
             let base = UnsafeMutableRawPointer(mutating: buffer.baseAddress)
@@ -70,10 +70,10 @@ final class PosixFile: File {
             }
             if count < 0 {
                 if errno == EINTR { continue }
-                throw self.fault("pwritev")
+                throw self.failure("pwritev")
             }
             // POSIX leaves open what a write of some bytes that takes none means; never forever.
-            guard count > 0 else { throw self.fault("pwritev", EIO) }
+            guard count > 0 else { throw self.failure("pwritev", EIO) }
             position += off_t(count)
             Self.drop(count, from: &vectors)
         }
@@ -93,7 +93,7 @@ final class PosixFile: File {
 
     func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         BlockBuffer.check(UnsafeRawBufferPointer(blocks), at: offset)
         self.checkOpen()
         var done = 0
@@ -112,13 +112,13 @@ final class PosixFile: File {
             } else if errno == EINVAL {
                 self.refuseDirect()
             } else if errno != EINTR {
-                throw self.fault("pread")
+                throw self.failure("pread")
             }
         }
         return done
     }
 
-    func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileFault) {
+    func writeBlocks(_ blocks: UnsafeRawBufferPointer, at offset: UInt64) throws(FileError) {
         BlockBuffer.check(blocks, at: offset)
         self.checkOpen()
         var done = 0
@@ -133,11 +133,11 @@ final class PosixFile: File {
             if count > 0 {
                 done += count
             } else if count == 0 {
-                throw self.fault("pwrite", EIO)
+                throw self.failure("pwrite", EIO)
             } else if errno == EINVAL {
                 self.refuseDirect()
             } else if errno != EINTR {
-                throw self.fault("pwrite")
+                throw self.failure("pwrite")
             }
         }
     }
@@ -157,53 +157,53 @@ final class PosixFile: File {
 
     // Not repeated after EINTR or any other error: once it has failed, the kernel may have dropped
     // the pages it could not write, and the next call would report success.
-    func sync() throws(FileFault) {
+    func sync() throws(FileError) {
         self.checkOpen()
-        if fdatasync(self.number) != 0 { throw self.fault("fdatasync") }
+        if fdatasync(self.number) != 0 { throw self.failure("fdatasync") }
     }
 
-    func startWriteback(_ range: Range<UInt64>) throws(FileFault) {
+    func startWriteback(_ range: Range<UInt64>) throws(FileError) {
         try self.onRange(range, "sync_file_range", holdfast_start_writeback)
     }
 
-    func preallocate(_ range: Range<UInt64>) throws(FileFault) {
+    func preallocate(_ range: Range<UInt64>) throws(FileError) {
         try self.onRange(range, "fallocate", holdfast_preallocate)
     }
 
-    func punchHole(_ range: Range<UInt64>) throws(FileFault) {
+    func punchHole(_ range: Range<UInt64>) throws(FileError) {
         try self.onRange(range, "fallocate", holdfast_punch_hole)
     }
 
     private func onRange(
         _ range: Range<UInt64>, _ name: String, _ call: (Int32, off_t, off_t) -> Int32
-    ) throws(FileFault) {
+    ) throws(FileError) {
         self.checkOpen()
         // A length of 0 is an error to some of these calls, and "to the end" to others.
         guard !range.isEmpty else { return }
         let result = call(self.number, off_t(range.lowerBound), off_t(range.count))
-        if result != 0 { throw self.fault(name, -result) }
+        if result != 0 { throw self.failure(name, -result) }
     }
 
-    func truncate(to sizeBytes: UInt64) throws(FileFault) {
+    func truncate(to sizeBytes: UInt64) throws(FileError) {
         self.checkOpen()
         while ftruncate(self.number, off_t(sizeBytes)) != 0 {
-            guard errno == EINTR else { throw self.fault("ftruncate") }
+            guard errno == EINTR else { throw self.failure("ftruncate") }
         }
     }
 
-    func sizeBytes() throws(FileFault) -> UInt64 {
+    func sizeBytes() throws(FileError) -> UInt64 {
         self.checkOpen()
         var size: UInt64 = 0
         let result = holdfast_file_size(self.number, &size)
-        if result != 0 { throw self.fault("fstat", -result) }
+        if result != 0 { throw self.failure("fstat", -result) }
         return size
     }
 
-    func tryLock() throws(FileFault) -> Bool {
+    func tryLock() throws(FileError) -> Bool {
         self.checkOpen()
         let result = holdfast_lock(self.number)
         if result == -EWOULDBLOCK { return false }
-        if result != 0 { throw self.fault("flock", -result) }
+        if result != 0 { throw self.failure("flock", -result) }
         return true
     }
 
@@ -212,12 +212,12 @@ final class PosixFile: File {
         invariant(self.isOpen.load(ordering: .relaxed), "\(self.path) is used while open")
     }
 
-    private func fault(_ call: String, _ error: Int32 = errno) -> FileFault {
-        FileFault(call: call, path: self.path, errno: error)
+    private func failure(_ call: String, _ error: Int32 = errno) -> FileError {
+        FileError(call: call, path: self.path, errno: error)
     }
 }
 
-extension FileFault {
+extension FileError {
     init(call: String, path: String, errno error: Int32) {
         switch error {
         case ENOENT: self = .notFound(path: path)

@@ -4,7 +4,7 @@ import Primitives
 
 /// The files of the machine. What it makes has the permissions that the process's umask leaves.
 final class PosixFileSystem: FileSystem {
-    func open(_ path: String, _ mode: FileMode) throws(FileFault) -> any File {
+    func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
         let flags =
             switch mode {
             case .read: O_RDONLY
@@ -17,9 +17,9 @@ final class PosixFileSystem: FileSystem {
         return PosixFile(adopting: number, path: path)
     }
 
-    func list(_ directory: String) throws(FileFault) -> [String] {
+    func list(_ directory: String) throws(FileError) -> [String] {
         guard let stream = opendir(directory) else {
-            throw FileFault(call: "opendir", path: directory, errno: errno)
+            throw FileError(call: "opendir", path: directory, errno: errno)
         }
         defer { closedir(stream) }
         var names: [String] = []
@@ -31,15 +31,15 @@ final class PosixFileSystem: FileSystem {
             }
             if name != ".", name != ".." { names.append(name) }
         }
-        if errno != 0 { throw FileFault(call: "readdir", path: directory, errno: errno) }
+        if errno != 0 { throw FileError(call: "readdir", path: directory, errno: errno) }
         return names.sorted()
     }
 
-    func status(_ path: String) throws(FileFault) -> FileStatus? {
+    func status(_ path: String) throws(FileError) -> FileStatus? {
         try Self.status(path, followsLinks: true)
     }
 
-    func kind(_ path: String) throws(FileFault) -> FileKind? {
+    func kind(_ path: String) throws(FileError) -> FileKind? {
         var found = holdfast_status()
         let result = holdfast_file_status(path, false, &found)
         if result == -ENOENT || result == -ENOTDIR { return nil }
@@ -49,7 +49,7 @@ final class PosixFileSystem: FileSystem {
         return found.is_regular ? .file : .special
     }
 
-    func makeDirectory(_ path: String) throws(FileFault) {
+    func makeDirectory(_ path: String) throws(FileError) {
         if mkdir(path, 0o777) == 0 { return }
         let error = errno
         if error == ENOENT, let parent = Self.parent(of: path) {
@@ -57,23 +57,23 @@ final class PosixFileSystem: FileSystem {
             if mkdir(path, 0o777) == 0 { return }
         }
         guard try self.status(path)?.isDirectory == true else {
-            throw FileFault(call: "mkdir", path: path, errno: error)
+            throw FileError(call: "mkdir", path: path, errno: error)
         }
     }
 
-    func rename(_ from: String, to: String) throws(FileFault) {
+    func rename(_ from: String, to: String) throws(FileError) {
         guard Glibc.rename(from, to) != 0 else { return }
         let error = errno
         // These are about the new name.
         let isAboutName = [EINVAL, ENAMETOOLONG, EILSEQ].contains(error)
-        throw FileFault(call: "rename", path: isAboutName ? to : from, errno: error)
+        throw FileError(call: "rename", path: isAboutName ? to : from, errno: error)
     }
 
-    func remove(_ path: String) throws(FileFault) {
+    func remove(_ path: String) throws(FileError) {
         try Self.check(unlink(path) == 0 ? 0 : -errno, "unlink", path)
     }
 
-    func removeTree(_ path: String) throws(FileFault) {
+    func removeTree(_ path: String) throws(FileError) {
         // A symbolic link to a directory is removed, never followed.
         guard let status = try Self.status(path, followsLinks: false) else { return }
         guard status.isDirectory else { return try self.remove(path) }
@@ -81,7 +81,7 @@ final class PosixFileSystem: FileSystem {
         try Self.check(rmdir(path) == 0 ? 0 : -errno, "rmdir", path)
     }
 
-    func syncDirectory(_ path: String) throws(FileFault) {
+    func syncDirectory(_ path: String) throws(FileError) {
         let number = holdfast_open(path, O_RDONLY | O_DIRECTORY, 0)
         try Self.check(number, "open", path)
         defer { Glibc.close(number) }
@@ -90,7 +90,7 @@ final class PosixFileSystem: FileSystem {
 
     private static let pieceBytes = 64 << 10
 
-    func streamedContents(of path: String, limit: Int) throws(FileFault) -> [UInt8]? {
+    func streamedContents(of path: String, limit: Int) throws(FileError) -> [UInt8]? {
         var found = holdfast_status()
         let result = holdfast_file_status(path, true, &found)
         guard result == 0, !found.is_regular, !found.is_directory else { return nil }
@@ -105,7 +105,7 @@ final class PosixFileSystem: FileSystem {
             if count > 0 {
                 bytes += piece[..<count]
             } else if errno != EINTR {
-                throw FileFault(call: "read", path: path, errno: errno)
+                throw FileError(call: "read", path: path, errno: errno)
             }
             guard bytes.count <= limit else {
                 throw .system(call: "read (over \(limit) bytes)", path: path, errno: EFBIG)
@@ -114,18 +114,18 @@ final class PosixFileSystem: FileSystem {
     }
 
     /// For everybody who may read the file.
-    func makeExecutable(_ path: String) throws(FileFault) {
+    func makeExecutable(_ path: String) throws(FileError) {
         guard let status = try self.status(path) else { throw .notFound(path: path) }
         let mode = mode_t(status.permissions | (status.permissions & 0o444) >> 2)
         try Self.check(chmod(path, mode) == 0 ? 0 : -errno, "chmod", path)
     }
 
-    func setModified(_ path: String, to time: Timestamp) throws(FileFault) {
+    func setModified(_ path: String, to time: Timestamp) throws(FileError) {
         let rest = time.milliseconds - time.seconds * 1000
         try Self.check(holdfast_set_modified(path, time.seconds, rest * 1_000_000), "utimens", path)
     }
 
-    func space(_ path: String) throws(FileFault) -> (totalBytes: UInt64, freeBytes: UInt64) {
+    func space(_ path: String) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64) {
         var (total, free): (UInt64, UInt64) = (0, 0)
         try Self.check(holdfast_file_system_space(path, &total, &free), "statvfs", path)
         return (total, free)
@@ -133,7 +133,7 @@ final class PosixFileSystem: FileSystem {
 
     private static func status(
         _ path: String, followsLinks: Bool
-    ) throws(FileFault) -> FileStatus? {
+    ) throws(FileError) -> FileStatus? {
         var found = holdfast_status()
         let result = holdfast_file_status(path, followsLinks, &found)
         if result == -ENOENT || result == -ENOTDIR { return nil }
@@ -153,7 +153,7 @@ final class PosixFileSystem: FileSystem {
         return String(trimmed[..<slash])
     }
 
-    private static func check(_ result: Int32, _ call: String, _ path: String) throws(FileFault) {
-        if result < 0 { throw FileFault(call: call, path: path, errno: -result) }
+    private static func check(_ result: Int32, _ call: String, _ path: String) throws(FileError) {
+        if result < 0 { throw FileError(call: call, path: path, errno: -result) }
     }
 }

@@ -70,9 +70,9 @@ package enum ProgramEnvironment {
 
     /// Makes everything that was written to the file system of `path` survive a power cut. Faster than to sync many
     /// files one by one. Blocking.
-    package static func syncFileSystem(of path: String) throws(FileFault) {
+    package static func syncFileSystem(of path: String) throws(FileError) {
         let result = holdfast_sync_file_system(path)
-        if result < 0 { throw FileFault(call: "syncfs", path: path, errno: -result) }
+        if result < 0 { throw FileError(call: "syncfs", path: path, errno: -result) }
     }
 }
 

@@ -78,9 +78,9 @@ package final class RealEnvironment: Environment {
 extension RealEnvironment {
     package func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
-    ) async throws(StreamFault) -> any ByteStream {
+    ) async throws(StreamError) -> any ByteStream {
         let loop = self.ours(loop)
-        return try await loop.run { () async throws(StreamFault) -> TCPStream in
+        return try await loop.run { () async throws(StreamError) -> TCPStream in
             let addresses =
                 if let numeric = NumericAddress(address) {
                     [numeric]
@@ -96,7 +96,7 @@ extension RealEnvironment {
     /// The address must be numeric: a name could block the caller, and could mean several.
     package func listen(
         on address: SocketAddress, loop: any EventLoop
-    ) throws(StreamFault) -> any Listener {
+    ) throws(StreamError) -> any Listener {
         try TCPListener(on: address, loop: self.ours(loop), registry: self.listeners)
     }
 

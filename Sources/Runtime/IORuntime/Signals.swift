@@ -26,14 +26,14 @@ package final class SignalStream: Sendable {
     /// A pipe, because a handler may write(2) and little else (signal-safety(7)).
     fileprivate init(
         _ signals: [ProcessSignal], on loop: EpollLoop
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         var (reader, writer): (Int32, Int32) = (-1, -1)
         let made = holdfast_pipe(&reader, &writer)
         guard made == 0 else { throw .system(call: "pipe2", errno: -made) }
         self.loop = loop
         self.signals = signals
         self.writer = writer
-        do throws(StreamFault) { self.reader = try Descriptor(adopting: reader, on: loop) } catch {
+        do throws(StreamError) { self.reader = try Descriptor(adopting: reader, on: loop) } catch {
             Glibc.close(writer)
             throw error
         }
@@ -53,7 +53,7 @@ package final class SignalStream: Sendable {
         await self.loop.run {
             var byte: UInt8 = 0
             while true {
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     try await self.reader.ready(.reading, by: .never)
                 } catch { return nil }
                 switch Glibc.read(self.reader.number, &byte, 1) {
@@ -75,9 +75,9 @@ extension RealEnvironment {
     /// Catches `signals`, which arrive at the stream from now on.
     package func catchSignals(
         _ signals: [ProcessSignal]
-    ) async throws(StreamFault) -> SignalStream {
+    ) async throws(StreamError) -> SignalStream {
         let loop = self.ours(self.loops[0])
-        return try await loop.run { () async throws(StreamFault) -> SignalStream in
+        return try await loop.run { () async throws(StreamError) -> SignalStream in
             try SignalStream(signals, on: loop)
         }
     }
@@ -85,7 +85,7 @@ extension RealEnvironment {
     /// Waits for the first of `signals`, which mean what they mean by default again afterwards.
     package func awaitSignal(
         _ signals: [ProcessSignal] = [.terminate, .interrupt]
-    ) async throws(StreamFault) -> ProcessSignal {
+    ) async throws(StreamError) -> ProcessSignal {
         let stream = try await self.catchSignals(signals)
         defer { stream.close() }
         guard let signal = await stream.next() else { throw .closed }

@@ -39,7 +39,7 @@ final class TCPListener: Listener {
 
     init(
         on address: SocketAddress, loop: EpollLoop, registry: ListenerRegistry
-    ) throws(StreamFault) {
+    ) throws(StreamError) {
         guard let numeric = NumericAddress(address) else {
             throw .system(call: "listen (the address is not numeric)", errno: EINVAL)
         }
@@ -54,7 +54,7 @@ final class TCPListener: Listener {
 
     deinit { self.close() }
 
-    func accept() async throws(StreamFault) -> any ByteStream {
+    func accept() async throws(StreamError) -> any ByteStream {
         let descriptor = try self.descriptor()
         while true {
             try await descriptor.ready(.reading, by: .never)
@@ -86,8 +86,8 @@ final class TCPListener: Listener {
         }
     }
 
-    private func descriptor() throws(StreamFault) -> Descriptor {
-        try self.state.withLock { state throws(StreamFault) in
+    private func descriptor() throws(StreamError) -> Descriptor {
+        try self.state.withLock { state throws(StreamError) in
             switch state {
             case .watched(let descriptor): return descriptor
             case .closed: throw .closed
@@ -100,13 +100,13 @@ final class TCPListener: Listener {
         }
     }
 
-    private func acceptNow(_ descriptor: Descriptor) throws(StreamFault) -> Attempt {
+    private func acceptNow(_ descriptor: Descriptor) throws(StreamError) -> Attempt {
         var peer = holdfast_address()
         let number = holdfast_accept(descriptor.number, &peer)
         if number >= 0 {
             let cost = Descriptor.bytesPerTurn / Self.acceptsPerTurn
             descriptor.tried(.reading, moved: cost, wanted: cost)
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 let accepted = try Descriptor(adopting: number, on: self.loop, isWritable: true)
                 return .stream(TCPStream(accepted, to: NumericAddress(peer).text))
             } catch { return .full }
@@ -126,9 +126,9 @@ final class TCPListener: Listener {
 
     /// Lets descriptors be closed elsewhere: the connection that could not be taken stays queued, and
     /// trying at once would keep the loop busy with failures.
-    private func pause(_ descriptor: Descriptor) async throws(StreamFault) {
+    private func pause(_ descriptor: Descriptor) async throws(StreamError) {
         descriptor.wouldBlock(.reading)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await descriptor.ready(.reading, by: self.loop.now + Self.pauseWhenFull)
         } catch {
             guard error == .deadlineExceeded else { throw error }
@@ -146,12 +146,12 @@ final class ListenerRegistry: Sendable {
     /// with its address, the port filled in.
     func join(
         _ address: SocketAddress, bind: (Bool) -> Int32
-    ) throws(StreamFault) -> (number: Int32, bound: SocketAddress) {
-        try self.listenerCounts.withLock { counts throws(StreamFault) in
+    ) throws(StreamError) -> (number: Int32, bound: SocketAddress) {
+        try self.listenerCounts.withLock { counts throws(StreamError) in
             let joins = address.port != 0 && counts[address] != nil
             let number = bind(joins)
             guard number >= 0 else {
-                throw StreamFault(call: "listen", errno: -number, peer: address)
+                throw StreamError(call: "listen", errno: -number, peer: address)
             }
             var packed = holdfast_address()
             let result = holdfast_local_address(number, &packed)

@@ -19,25 +19,25 @@ final class TCPStream: ByteStream {
 
     deinit { self.descriptor.close() }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         try self.descriptor.receive(into: buffer, from: self.remoteAddress)
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         try await self.descriptor.ready(.reading, by: deadline)
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         let capacity = min(buffers.count, Self.buffersPerWrite)
         let result = withUnsafeTemporaryAllocation(of: iovec.self, capacity: capacity) {
-            vectors -> Result<Int, StreamFault> in
+            vectors -> Result<Int, StreamError> in
             var total = 0
             for (position, buffer) in buffers.prefix(capacity).enumerated() {
                 let base = UnsafeMutableRawPointer(mutating: buffer.baseAddress)
                 vectors[position] = iovec(iov_base: base, iov_len: buffer.count)
                 total += buffer.count
             }
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 return .success(
                     try self.descriptor.send(
                         UnsafeBufferPointer(vectors), total: total, to: self.remoteAddress))
@@ -46,7 +46,7 @@ final class TCPStream: ByteStream {
         return try result.get()
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         try await self.descriptor.ready(.writing, by: deadline)
     }
 
@@ -61,34 +61,34 @@ extension TCPStream {
     static func connect(
         to addresses: [NumericAddress], named name: SocketAddress, on loop: EpollLoop,
         deadline: Instant
-    ) async throws(StreamFault) -> TCPStream {
-        var fault = StreamFault.unreachable(name, errno: EADDRNOTAVAIL)
+    ) async throws(StreamError) -> TCPStream {
+        var failure = StreamError.unreachable(name, errno: EADDRNOTAVAIL)
         for (position, address) in addresses.enumerated() {
             let now = loop.now
             let timeLeft = now.nanoseconds(until: deadline)
             let share = timeLeft / Int64(addresses.count - position)
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 return try await Self.connect(
                     to: address, named: name, on: loop, deadline: now + .nanoseconds(share))
-            } catch { fault = error }
+            } catch { failure = error }
         }
-        throw fault
+        throw failure
     }
 
     private static func connect(
         to address: NumericAddress, named name: SocketAddress, on loop: EpollLoop,
         deadline: Instant
-    ) async throws(StreamFault) -> TCPStream {
+    ) async throws(StreamError) -> TCPStream {
         let number = address.withPacked { holdfast_connect($0) }
         guard number >= 0 else {
-            throw StreamFault(call: "connect", errno: -number, peer: name)
+            throw StreamError(call: "connect", errno: -number, peer: name)
         }
         let descriptor = try Descriptor(adopting: number, on: loop)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try await descriptor.ready(.writing, by: deadline)
             let result = holdfast_connected(descriptor.number)
             guard result == 0 else {
-                throw StreamFault(call: "connect", errno: -result, peer: name)
+                throw StreamError(call: "connect", errno: -result, peer: name)
             }
         } catch {
             descriptor.close()

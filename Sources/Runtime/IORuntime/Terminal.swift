@@ -1,7 +1,7 @@
 import CLinux
 import Glibc
 
-/// The streams that a command writes for people and pipes.
+/// The streams that a command writes for users and pipes.
 package enum Terminal {
     package enum Stream: Sendable {
         case output
@@ -46,7 +46,7 @@ package enum Terminal {
         return isBroken ? nil : bytes
     }
 
-    /// Reads a line that a person types, without showing it. Nil at the end of the input.
+    /// Reads a line that a user types, without showing it. Nil at the end of the input.
     package static func readSecret(prompt: String) -> String? {
         var settings = termios()
         let isTerminal = tcgetattr(STDIN_FILENO, &settings) == 0

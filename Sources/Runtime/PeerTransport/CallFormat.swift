@@ -31,7 +31,7 @@ struct Hello: WireMessage, Equatable {
         writer.writeRaw(self.cluster.bytes)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         self.version = try reader.read()
         guard self.version == Self.currentVersion else {
             throw .unknownVersion(Int(self.version))
@@ -74,7 +74,7 @@ struct RequestHead: Equatable {
         ResponseHead.append(body: body, head: head, to: &bytes)
     }
 
-    init(reading payload: [UInt8]) throws(FormatFault) {
+    init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         let microseconds = try reader.read(UInt64.self)
         // An hour: more is no deadline.
@@ -95,7 +95,7 @@ struct ResponseHead: Equatable {
         bytes.append(contentsOf: head)
     }
 
-    init(reading payload: [UInt8]) throws(FormatFault) {
+    init(reading payload: [UInt8]) throws(FormatError) {
         var reader = ByteReader(payload)
         self.body = try BodyAnnouncement(from: &reader)
         self.head = reader.readRest()
@@ -103,7 +103,7 @@ struct ResponseHead: Equatable {
 }
 
 extension BodyAnnouncement {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let size = Int(try reader.read(UInt32.self))
         guard size <= PeerLimits.bodyLimitBytes else {
             throw .tooLarge(field: "body", size: size, limit: PeerLimits.bodyLimitBytes)
@@ -128,7 +128,7 @@ enum RefusalCause: UInt8 {
     /// The longest message; what is longer is cut.
     static let messageLimitBytes = 4_096
 
-    static func fault(code: UInt16, payload: [UInt8]) throws(FormatFault) -> CallFault {
+    static func error(code: UInt16, payload: [UInt8]) throws(FormatError) -> CallError {
         var reader = ByteReader(payload)
         guard let cause = RefusalCause(rawValue: try reader.read()) else {
             throw .invalid(field: "cause", offset: 0)

@@ -17,7 +17,7 @@ protocol LinkEnd: AnyObject, Sendable {
     /// - Parameter checksParts: whether parts of bodies and messages carry a checksum.
     func writerStep(spare: inout [UInt8], checksParts: Bool) -> WriterStep
     func park(writer: UnsafeContinuation<Void, Never>)
-    func receive(_ frame: Frame) throws(LinkFault)
+    func receive(_ frame: Frame) throws(LinkError)
     func ping()
     /// How many batches the writer has taken: whether anything was written lately.
     var batchesTaken: UInt64 { get }
@@ -37,22 +37,22 @@ struct FrameLink {
     /// Returns when the connection is over, and why.
     ///
     /// - Parameter decoder: what has read the hello, and perhaps what stands behind it.
-    func run(_ decoder: FrameDecoder) async -> LinkFault {
-        await withTaskGroup(of: LinkFault?.self) { group in
+    func run(_ decoder: FrameDecoder) async -> LinkError {
+        await withTaskGroup(of: LinkError?.self) { group in
             group.addTask {
-                await self.untilOver { () throws(LinkFault) in try await self.read(decoder) }
+                await self.untilOver { () throws(LinkError) in try await self.read(decoder) }
             }
             group.addTask {
-                await self.untilOver { () throws(LinkFault) in try await self.write() }
+                await self.untilOver { () throws(LinkError) in try await self.write() }
             }
             group.addTask {
                 await self.keepAlive()
                 return nil
             }
-            var first: LinkFault?
+            var first: LinkError?
             while let ended = await group.next() {
-                guard first == nil, let fault = ended else { continue }
-                first = fault
+                guard first == nil, let error = ended else { continue }
+                first = error
                 group.cancelAll()
             }
             return first ?? .stream(.closed)
@@ -60,17 +60,17 @@ struct FrameLink {
     }
 
     /// Whoever ends first ends the others: the channel is closed, the parked writer resumed.
-    private func untilOver(_ work: () async throws(LinkFault) -> Void) async -> LinkFault {
-        var fault = LinkFault.stream(.closed)
-        do throws(LinkFault) { try await work() } catch { fault = error }
+    private func untilOver(_ work: () async throws(LinkError) -> Void) async -> LinkError {
+        var failure = LinkError.stream(.closed)
+        do throws(LinkError) { try await work() } catch { failure = error }
         self.channel.close()
         self.end.disconnected()
-        return fault
+        return failure
     }
 
     // MARK: Reading
 
-    private func read(_ first: FrameDecoder) async throws(LinkFault) {
+    private func read(_ first: FrameDecoder) async throws(LinkError) {
         var decoder = first
         decoder.takesUncheckedPayloads = self.channel.sealedPassage != nil
         var turn = 0
@@ -87,26 +87,26 @@ struct FrameLink {
         }
     }
 
-    private func deliver(from decoder: inout FrameDecoder) throws(LinkFault) {
+    private func deliver(from decoder: inout FrameDecoder) throws(LinkError) {
         while let frame = try Self.next(of: &decoder) { try self.end.receive(frame) }
     }
 
-    private static func next(of decoder: inout FrameDecoder) throws(LinkFault) -> Frame? {
-        do throws(FormatFault) { return try decoder.next() } catch { throw .format(error) }
+    private static func next(of decoder: inout FrameDecoder) throws(LinkError) -> Frame? {
+        do throws(FormatError) { return try decoder.next() } catch { throw .format(error) }
     }
 
     /// Reads once, waiting at most `limit` for something to read; says how many bytes came.
     private static func readMore(
         from channel: any SecureChannel, into decoder: inout FrameDecoder, by limit: Duration
-    ) async throws(LinkFault) -> Int {
-        do throws(StreamFault) {
+    ) async throws(LinkError) -> Int {
+        do throws(StreamError) {
             while true {
                 let count = try Self.readNow(from: channel, into: &decoder)
                 guard let count else {
                     try await channel.readable(by: channel.loop.now + limit)
                     continue
                 }
-                guard count > 0 else { throw StreamFault.endedEarly }
+                guard count > 0 else { throw StreamError.endedEarly }
                 return count
             }
         } catch { throw .stream(error) }
@@ -114,13 +114,13 @@ struct FrameLink {
 
     private static func readNow(
         from channel: any SecureChannel, into decoder: inout FrameDecoder
-    ) throws(StreamFault) -> Int? {
+    ) throws(StreamError) -> Int? {
         if decoder.awaitsSealed, let passage = channel.sealedPassage {
-            return try decoder.fillSealed { payload, filled throws(StreamFault) -> Int? in
+            return try decoder.fillSealed { payload, filled throws(StreamError) -> Int? in
                 try passage.readSealedNow(into: payload, from: filled)
             }
         }
-        return try decoder.fill { room throws(StreamFault) -> Int? in
+        return try decoder.fill { room throws(StreamError) -> Int? in
             try channel.readNow(into: room)
         }
     }
@@ -128,7 +128,7 @@ struct FrameLink {
     /// The first frame of a connection.
     static func firstFrame(
         from channel: any SecureChannel, into decoder: inout FrameDecoder, deadline: Instant
-    ) async throws(LinkFault) -> Frame {
+    ) async throws(LinkError) -> Frame {
         while true {
             if let frame = try Self.next(of: &decoder) { return frame }
             _ = try await Self.readMore(
@@ -138,7 +138,7 @@ struct FrameLink {
 
     // MARK: Writing
 
-    private func write() async throws(LinkFault) {
+    private func write() async throws(LinkError) {
         let checksParts = self.channel.sealedPassage == nil
         var spare: [UInt8] = []
         var turn = 0
@@ -147,7 +147,7 @@ struct FrameLink {
             case .stop: return
             case .wait: await withUnsafeContinuation { self.end.park(writer: $0) }
             case .write(let batch):
-                do throws(StreamFault) { try await self.write(batch) } catch {
+                do throws(StreamError) { try await self.write(batch) } catch {
                     throw .stream(error)
                 }
                 turn += batch.countBytes
@@ -160,7 +160,7 @@ struct FrameLink {
         }
     }
 
-    private func write(_ batch: OutgoingBatch) async throws(StreamFault) {
+    private func write(_ batch: OutgoingBatch) async throws(StreamError) {
         var written = 0
         if batch.isPartSealed, let passage = self.channel.sealedPassage {
             // The end of the frames is the header of the part.
@@ -174,13 +174,13 @@ struct FrameLink {
         }
     }
 
-    private func writable() async throws(StreamFault) {
+    private func writable() async throws(StreamError) {
         try await self.channel.writable(by: self.channel.loop.now + self.limits.silenceLimit)
     }
 
     private func write(
         _ batch: OutgoingBatch, from written: inout Int, to end: Int
-    ) async throws(StreamFault) {
+    ) async throws(StreamError) {
         while written < end {
             let count = try self.writeNow(batch, from: written, to: end)
             written += count
@@ -190,11 +190,11 @@ struct FrameLink {
 
     private static func writeSealedNow(
         _ batch: OutgoingBatch, from start: Int, through passage: any SealedPassage
-    ) throws(StreamFault) -> Bool {
-        let result: Result<Bool, StreamFault> = batch.frames.withUnsafeBytes { frames in
+    ) throws(StreamError) -> Bool {
+        let result: Result<Bool, StreamError> = batch.frames.withUnsafeBytes { frames in
             batch.part.withUnsafeBytes { part in
                 let ahead = UnsafeRawBufferPointer(rebasing: frames[start...])
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     return .success(try passage.writeNow(ahead, thenSealed: part))
                 } catch { return .failure(error) }
             }
@@ -204,8 +204,8 @@ struct FrameLink {
 
     private func writeNow(
         _ batch: OutgoingBatch, from start: Int, to end: Int
-    ) throws(StreamFault) -> Int {
-        let result: Result<Int, StreamFault> = batch.frames.withUnsafeBytes { frames in
+    ) throws(StreamError) -> Int {
+        let result: Result<Int, StreamError> = batch.frames.withUnsafeBytes { frames in
             batch.part.withUnsafeBytes { part in
                 let restOfFrames = UnsafeRawBufferPointer(
                     rebasing: frames.prefix(end).dropFirst(start))
@@ -213,7 +213,7 @@ struct FrameLink {
                     rebasing: part.prefix(max(0, end - frames.count))
                         .dropFirst(max(0, start - frames.count)))
                 let buffers = [restOfFrames, restOfPart].filter { !$0.isEmpty }
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     return .success(try self.channel.writeNow(buffers))
                 } catch { return .failure(error) }
             }

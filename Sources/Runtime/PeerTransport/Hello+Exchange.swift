@@ -11,21 +11,21 @@ extension Hello {
             cluster: self.cluster)
     }
 
-    func write(to channel: any SecureChannel, deadline: Instant) async throws(LinkFault) {
+    func write(to channel: any SecureChannel, deadline: Instant) async throws(LinkError) {
         var bytes: [UInt8] = []
         Frame(kind: .hello, payload: self.encoded).append(to: &bytes)
-        do throws(StreamFault) { try await channel.write(bytes, by: deadline) } catch {
+        do throws(StreamError) { try await channel.write(bytes, by: deadline) } catch {
             throw .stream(error)
         }
     }
 
     static func read(
         from channel: any SecureChannel, _ decoder: inout FrameDecoder, deadline: Instant
-    ) async throws(LinkFault) -> Hello {
+    ) async throws(LinkError) -> Hello {
         let frame = try await FrameLink.firstFrame(
             from: channel, into: &decoder, deadline: deadline)
         guard frame.kind == .hello else { throw .unexpected(frame.kind) }
-        do throws(FormatFault) { return try Hello(decoding: frame.payload) } catch {
+        do throws(FormatError) { return try Hello(decoding: frame.payload) } catch {
             if case .unknownVersion(let version) = error { throw .otherRelease(version: version) }
             throw .format(error)
         }

@@ -55,7 +55,7 @@ final class LocalLane: Sendable {
         _ id: UInt64, _ request: PeerRequest, deadline: Instant, caller: CallContinuation
     ) {
         let now = self.context.loop.now
-        let refusal = self.state.withLock { state -> CallFault? in
+        let refusal = self.state.withLock { state -> CallError? in
             if state.isClosed { return .shuttingDown }
             if deadline <= now { return .deadlineExceeded(mayHaveRun: false) }
             if state.calls.count >= self.context.limits.callsInFlight { return .overloaded }

@@ -98,7 +98,7 @@ struct Outbox {
     static let messageInParts: UInt64 = 1
 
     /// A shorter part costs less inside TLS, beside what goes with it, than in a record of its own.
-    private static let leastSealedBytes = 16 << 10
+    private static let minSealedBytes = 16 << 10
 
     /// Puts in one whole frame.
     mutating func stage(
@@ -169,7 +169,7 @@ struct Outbox {
         else { return }
         batch.part = stream.nextPart()
         batch.isPartSealed =
-            !withChecksum && stream.isSealed && batch.part.count >= Self.leastSealedBytes
+            !withChecksum && stream.isSealed && batch.part.count >= Self.minSealedBytes
         let isLast = stream.remainingBytes == 0
         FrameHeader(
             kind: stream.kind, isLast: isLast, tag: stream.tag, call: stream.call,

@@ -5,7 +5,7 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The asking side of one lane to one peer: carries out what its `AskingEnd` decides, and keeps the
+/// The asking side of one lane to one peer: carries out what its `CallClient` decides, and keeps the
 /// connection up once it was needed.
 ///
 /// Callers come from any loop, so the end stands behind a lock that is held for a decision and
@@ -18,7 +18,7 @@ final class PeerLane: Sendable {
     private let timer: DeadlineTimer
     private let events: @Sendable (PeerEvent) -> Void
     private let lastCall = Atomic<UInt64>(0)
-    private let end: Mutex<AskingEnd>
+    private let end: Mutex<CallClient>
     private let dialing: Mutex<Dialing>
 
     private struct Dialing {
@@ -39,7 +39,7 @@ final class PeerLane: Sendable {
         self.budget = budget
         self.timer = DeadlineTimer(loop: context.loop)
         self.events = events
-        self.end = Mutex(AskingEnd(node: node, limits: context.limits))
+        self.end = Mutex(CallClient(node: node, limits: context.limits))
         self.dialing = Mutex(Dialing(address: address))
     }
 
@@ -102,7 +102,7 @@ final class PeerLane: Sendable {
 
     // MARK: Effects
 
-    private func change<Value>(_ decide: (inout AskingEnd, inout AskingEffects) -> Value) -> Value {
+    private func change<Value>(_ decide: (inout CallClient, inout AskingEffects) -> Value) -> Value {
         var effects = AskingEffects()
         let value = self.end.withLock { decide(&$0, &effects) }
         self.carryOut(effects)
@@ -150,10 +150,10 @@ final class PeerLane: Sendable {
         var failures = 0
         var isKnownGone = false
         // An outage may last for days. The log reports its start, each new cause, and its end.
-        var reported: LinkFault?
+        var reported: LinkError?
         while !self.dialing.withLock({ $0.isClosed }) {
             var decoder = FrameDecoder()
-            do throws(LinkFault) {
+            do throws(LinkError) {
                 let channel = try await self.dial(&decoder)
                 isKnownGone = false
                 if reported.take() != nil {
@@ -183,9 +183,9 @@ final class PeerLane: Sendable {
         }
     }
 
-    private func dialFailed(_ fault: LinkFault, isKnownGone: inout Bool) {
+    private func dialFailed(_ error: LinkError, isKnownGone: inout Bool) {
         self.change { $0.dialFailed(into: &$1) }
-        if case .stream(.refused) = fault, !isKnownGone, self.lane == .control {
+        if case .stream(.refused) = error, !isKnownGone, self.lane == .control {
             isKnownGone = true
             self.events(.gone(self.node))
         }
@@ -203,26 +203,26 @@ final class PeerLane: Sendable {
         self.change { $0.connected(now: now, into: &$1) }
         if self.lane == .control { self.events(.up(self.node)) }
         let link = FrameLink(channel: channel, end: self, limits: self.context.limits)
-        let fault = await link.run(decoder)
+        let error = await link.run(decoder)
         self.dialing.withLock { $0.channel = nil }
         self.context.metrics.lostConnections.add()
         self.context.log.info(
-            "connection ended", ["peer": self.node, "lane": self.lane, "fault": "\(fault)"])
+            "connection ended", ["peer": self.node, "lane": self.lane, "fault": "\(error)"])
         if self.lane == .control { self.events(.lost(self.node)) }
     }
 
-    private func dial(_ decoder: inout FrameDecoder) async throws(LinkFault) -> any SecureChannel {
+    private func dial(_ decoder: inout FrameDecoder) async throws(LinkError) -> any SecureChannel {
         let context = self.context
         let address = self.dialing.withLock { $0.address }
         let deadline = context.loop.now + context.limits.handshakeLimit
         let channel: any SecureChannel
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let stream = try await context.environment.connect(
                 to: address, on: context.loop, deadline: deadline)
             channel = try await context.security.secure(
                 stream, as: .client(of: self.node), deadline: deadline)
         } catch { throw .stream(error) }
-        do throws(LinkFault) {
+        do throws(LinkError) {
             guard channel.peer == .node(self.node, cluster: context.cluster) else {
                 context.metrics.refusedIdentities.add()
                 throw .wrongPeer(claimed: self.node)
@@ -268,10 +268,10 @@ extension PeerLane: LinkEnd {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(LinkFault) {
+    func receive(_ frame: Frame) throws(LinkError) {
         let now = self.context.loop.now
-        let result = self.change { end, effects -> Result<Void, LinkFault> in
-            do throws(LinkFault) {
+        let result = self.change { end, effects -> Result<Void, LinkError> in
+            do throws(LinkError) {
                 return .success(
                     try end.receive(frame, now: now, budget: self.budget, into: &effects))
             } catch { return .failure(error) }

@@ -5,7 +5,7 @@ import Synchronization
 import Telemetry
 import Wire
 
-/// The answering side of one connection that a peer has made: carries out what its `AnsweringEnd`
+/// The answering side of one connection that a peer has made: carries out what its `CallServer`
 /// decides, and runs the answerer.
 final class PeerSession: Sendable {
     let peer: NodeID
@@ -13,7 +13,7 @@ final class PeerSession: Sendable {
     private let budget: ByteBudget
     private let answerer: any PeerAnswerer
     private let channel: any SecureChannel
-    private let end: Mutex<AnsweringEnd>
+    private let end: Mutex<CallServer>
 
     init(
         peer: NodeID, channel: any SecureChannel, context: PeerContext, budget: ByteBudget,
@@ -24,11 +24,11 @@ final class PeerSession: Sendable {
         self.context = context
         self.budget = budget
         self.answerer = answerer
-        self.end = Mutex(AnsweringEnd(limits: context.limits))
+        self.end = Mutex(CallServer(limits: context.limits))
     }
 
     /// Serves the connection to its end, and says why it ended.
-    func run(_ decoder: FrameDecoder) async -> LinkFault {
+    func run(_ decoder: FrameDecoder) async -> LinkError {
         await FrameLink(channel: self.channel, end: self, limits: self.context.limits).run(decoder)
     }
 
@@ -45,7 +45,7 @@ final class PeerSession: Sendable {
     }
 
     private func change<Value>(
-        _ decide: (inout AnsweringEnd, inout AnsweringEffects) -> Value
+        _ decide: (inout CallServer, inout AnsweringEffects) -> Value
     ) -> Value {
         var effects = AnsweringEffects()
         let value = self.end.withLock { decide(&$0, &effects) }
@@ -93,10 +93,10 @@ extension PeerSession: LinkEnd {
         self.change { $0.park(writer: writer, into: &$1) }
     }
 
-    func receive(_ frame: Frame) throws(LinkFault) {
+    func receive(_ frame: Frame) throws(LinkError) {
         let now = self.channel.loop.now
-        let result = self.change { end, effects -> Result<Void, LinkFault> in
-            do throws(LinkFault) {
+        let result = self.change { end, effects -> Result<Void, LinkError> in
+            do throws(LinkError) {
                 return .success(
                     try end.receive(frame, now: now, budget: self.budget, into: &effects))
             } catch { return .failure(error) }

@@ -75,7 +75,7 @@ package protocol Peers: Sendable {
     /// - Parameter lane: `.bulk` for a request whose *response* will have a large body.
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
-    ) async throws(CallFault) -> PeerResponse
+    ) async throws(CallError) -> PeerResponse
 
     /// Sends a message that wants no answer: best effort, never waits. Messages to one node on one
     /// lane arrive in the order sent, or not at all. When the node is not reachable or its queue is
@@ -92,7 +92,7 @@ package protocol Peers: Sendable {
 extension Peers {
     package func call(
         _ node: NodeID, _ request: PeerRequest, deadline: Instant
-    ) async throws(CallFault) -> PeerResponse {
+    ) async throws(CallError) -> PeerResponse {
         try await self.call(node, request, lane: .control, deadline: deadline)
     }
 
@@ -113,7 +113,7 @@ package enum PeerEvent: Sendable, Equatable {
 }
 
 /// Why a call has no response.
-package enum CallFault: Error, Equatable, Sendable {
+package enum CallError: Error, Equatable, Sendable {
     /// No connection could be made, or the address is not known. The call has not run.
     case unreachable(NodeID)
     /// The call may have run, unless `mayHaveRun` is false.
@@ -129,7 +129,7 @@ package enum CallFault: Error, Equatable, Sendable {
     /// This side is shutting down. The call has not run.
     case shuttingDown
     /// The other side sent what cannot be read.
-    case malformed(FormatFault)
+    case malformed(FormatError)
     /// The request is larger than a call may be. The call has not run.
     case tooLarge(sizeBytes: Int, limitBytes: Int)
 

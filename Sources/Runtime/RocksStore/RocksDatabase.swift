@@ -32,13 +32,13 @@ final class RocksDatabase: @unchecked Sendable {
     init(
         _ directory: String, _ options: StoreOptions, cache: OpaquePointer,
         isReadOnly: Bool = false
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let made = try makeRocksOptions(options, sharing: cache)
         defer { rocksdb_options_destroy(made) }
         var names = options.families.map(\.name)
         if !names.contains(Self.defaultFamily) { names.append(Self.defaultFamily) }
         var handles = [OpaquePointer?](repeating: nil, count: names.count)
-        let opened = try withCStrings(names) { (names) throws(StoreFault) -> OpaquePointer? in
+        let opened = try withCStrings(names) { (names) throws(StoreError) -> OpaquePointer? in
             let familyOptions = [OpaquePointer?](repeating: made, count: names.count)
             return try rocksCall {
                 isReadOnly
@@ -83,7 +83,7 @@ final class RocksDatabase: @unchecked Sendable {
 }
 
 extension RocksDatabase {
-    func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreFault) {
+    func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
         let changes = rocksdb_writebatch_create()
         defer { rocksdb_writebatch_destroy(changes) }
         for change in batch.changes { self.add(change, to: changes) }
@@ -122,17 +122,17 @@ extension RocksDatabase {
     private static let aboveAllKeys = [UInt8](
         repeating: 0xff, count: WriteBatch.maximumKeyBytes + 1)
 
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.get(family, key, self.plainReads)
     }
 
-    func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.get(family, key, self.durableReads)
     }
 
     func get(
         _ family: Family, _ key: [UInt8], _ reads: OpaquePointer?
-    ) throws(StoreFault) -> [UInt8]? {
+    ) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         let pinned = try rocksCall { error in
             withCBytes(key) {
@@ -148,7 +148,7 @@ extension RocksDatabase {
     }
 
     func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
-        do throws(StoreFault) { try self.options.check(family) } catch { return .unknown }
+        do throws(StoreError) { try self.options.check(family) } catch { return .unknown }
         var error: UnsafeMutablePointer<CChar>?
         let pinned = withCBytes(key) {
             rocksdb_get_pinned_cf(
@@ -167,7 +167,7 @@ extension RocksDatabase {
         return .found(copyOfBytes(start, count))
     }
 
-    func flushFamilies() throws(StoreFault) {
+    func flushFamilies() throws(StoreError) {
         try rocksCall {
             holdfast_rocksdb_flush_families(
                 self.database, self.handles, self.handles.count, $0)
@@ -182,13 +182,13 @@ extension RocksDatabase {
         }
     }
 
-    func syncLog() throws(StoreFault) { try rocksCall { rocksdb_flush_wal(self.database, 1, $0) } }
+    func syncLog() throws(StoreError) { try rocksCall { rocksdb_flush_wal(self.database, 1, $0) } }
 
     /// RocksDB flushes everything first (0 bytes of log are left out), all families together.
-    func checkpoint(into directory: String) throws(StoreFault) {
-        let maker = try rocksCall { rocksdb_checkpoint_object_create(self.database, $0) }
-        defer { rocksdb_checkpoint_object_destroy(maker) }
-        try rocksCall { rocksdb_checkpoint_create(maker, directory, 0, $0) }
+    func checkpoint(into directory: String) throws(StoreError) {
+        let creator = try rocksCall { rocksdb_checkpoint_object_create(self.database, $0) }
+        defer { rocksdb_checkpoint_object_destroy(creator) }
+        try rocksCall { rocksdb_checkpoint_create(creator, directory, 0, $0) }
         try syncParent(of: directory)
     }
 
@@ -202,12 +202,12 @@ extension RocksDatabase {
 }
 
 /// Makes the name of `directory` survive a power cut; RocksDB syncs only what is inside.
-func syncParent(of directory: String) throws(StoreFault) {
+func syncParent(of directory: String) throws(StoreError) {
     try rocksCall { holdfast_rocksdb_sync_directory(parent(of: directory), $0) }
 }
 
 /// Space that the file system on which `directory` is, or is to be made, has free.
-func freeBytes(beside directory: String) throws(StoreFault) -> UInt64 {
+func freeBytes(beside directory: String) throws(StoreError) -> UInt64 {
     try rocksCall { holdfast_rocksdb_free_bytes(parent(of: directory), $0) }
 }
 
@@ -218,16 +218,16 @@ private func parent(of directory: String) -> String {
 }
 
 /// Hands strings to C as an array of pointers, for the length of `body`.
-private func withCStrings<Value, Fault: Error>(
+private func withCStrings<Value, Failure: Error>(
     _ strings: [String],
-    _ body: ([UnsafePointer<CChar>?]) throws(Fault) -> Value
-) throws(Fault) -> Value {
+    _ body: ([UnsafePointer<CChar>?]) throws(Failure) -> Value
+) throws(Failure) -> Value {
     let bytes = strings.map { Array($0.utf8CString) }
     let joined = Array(bytes.joined())
     let starts = bytes.reduce(into: [0]) { $0.append(($0.last ?? 0) + $1.count) }.dropLast()
-    let result: Result<Value, Fault> = joined.withUnsafeBufferPointer { buffer in
+    let result: Result<Value, Failure> = joined.withUnsafeBufferPointer { buffer in
         let pointers = starts.map { start in buffer.baseAddress.map { $0 + start } }
-        do throws(Fault) { return .success(try body(pointers)) } catch { return .failure(error) }
+        do throws(Failure) { return .success(try body(pointers)) } catch { return .failure(error) }
     }
     return try result.get()
 }

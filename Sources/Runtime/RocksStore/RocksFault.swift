@@ -4,15 +4,15 @@ import OrderedStorage
 /// Calls a function of RocksDB's C API, which reports a fault through its last argument.
 func rocksCall<Value>(
     _ call: (UnsafeMutablePointer<UnsafeMutablePointer<CChar>?>) -> Value
-) throws(StoreFault) -> Value {
+) throws(StoreError) -> Value {
     var error: UnsafeMutablePointer<CChar>?
     let value = call(&error)
     guard let error else { return value }
     defer { rocksdb_free(error) }
-    throw StoreFault(rocksStatus: String(cString: error))
+    throw StoreError(rocksStatus: String(cString: error))
 }
 
-extension StoreFault {
+extension StoreError {
     /// Sorts a fault by the kind that RocksDB's text begins with: the C API gives no more than the
     /// text of `Status::ToString` (util/status.cc), which is "kind: subkind: message".
     package init(rocksStatus text: String) {

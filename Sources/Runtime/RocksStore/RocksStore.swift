@@ -21,7 +21,7 @@ package final class RocksStore: OrderedStore {
         /// The first fault of a change. Every later change throws it again, untried: a second sync
         /// could succeed over bytes that the first one lost ("Can Applications Recover from fsync
         /// Failures?", ATC 2020), and RocksDB asserts that nobody tries.
-        var fault: StoreFault?
+        var error: StoreError?
     }
 
     fileprivate init(_ database: RocksDatabase) {
@@ -31,27 +31,27 @@ package final class RocksStore: OrderedStore {
 
     package func write(
         _ batch: WriteBatch, _ durability: WriteDurability
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         try batch.check(durability, for: self.options)
         if durability == .buffered {
             self.hasBuffered.store(true, ordering: .sequentiallyConsistent)
         }
-        try self.change { (database) throws(StoreFault) in
+        try self.change { (database) throws(StoreError) in
             try database.write(batch, durability)
         }
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.open().get(family, key)
     }
 
     package func getIfCached(_ family: Family, _ key: [UInt8]) -> CachedLookup {
-        do throws(StoreFault) { return try self.open().getIfCached(family, key) } catch {
+        do throws(StoreError) { return try self.open().getIfCached(family, key) } catch {
             return .unknown
         }
     }
 
-    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let database = try self.open()
         let value = try database.getDurable(family, key)
         // RocksDB takes whatever went into the log for durable, so what was read becomes it.
@@ -61,32 +61,32 @@ package final class RocksStore: OrderedStore {
     }
 
     package func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
-        do throws(StoreFault) { return makeRocksCursor(try self.open(), family, range) } catch {
-            return EmptyCursor(fault: error)
+        do throws(StoreError) { return makeRocksCursor(try self.open(), family, range) } catch {
+            return EmptyCursor(error: error)
         }
     }
 
     package func snapshot() -> any OrderedSnapshot {
-        do throws(StoreFault) { return RocksSnapshot(try self.open()) } catch {
+        do throws(StoreError) { return RocksSnapshot(try self.open()) } catch {
             return ClosedSnapshot()
         }
     }
 
-    package func flush() throws(StoreFault) {
+    package func flush() throws(StoreError) {
         let isLogged = self.options.isLogged
-        try self.change { (database) throws(StoreFault) in
+        try self.change { (database) throws(StoreError) in
             if isLogged { try database.syncLog() } else { try database.flushFamilies() }
         }
     }
 
-    package func reclaim() throws(StoreFault) {
-        try self.change { (database) throws(StoreFault) in
+    package func reclaim() throws(StoreError) {
+        try self.change { (database) throws(StoreError) in
             try database.flushFamilies()
             database.compact()
         }
     }
 
-    package func checkpoint(into directory: String) throws(StoreFault) {
+    package func checkpoint(into directory: String) throws(StoreError) {
         try self.openForChange().checkpoint(into: directory)
     }
 
@@ -114,25 +114,25 @@ package final class RocksStore: OrderedStore {
         return withExtendedLifetime(database) { isClosed }
     }
 
-    private func open() throws(StoreFault) -> RocksDatabase {
+    private func open() throws(StoreError) -> RocksDatabase {
         guard let database = self.state.withLock({ $0.database }) else { throw .usedAfterClose }
         return database
     }
 
-    private func openForChange() throws(StoreFault) -> RocksDatabase {
-        if let fault = self.state.withLock({ $0.fault }) { throw fault }
+    private func openForChange() throws(StoreError) -> RocksDatabase {
+        if let error = self.state.withLock({ $0.error }) { throw error }
         return try self.open()
     }
 
     private func change(
-        _ work: (RocksDatabase) throws(StoreFault) -> Void
-    ) throws(StoreFault) {
+        _ work: (RocksDatabase) throws(StoreError) -> Void
+    ) throws(StoreError) {
         let database = try self.openForChange()
-        do throws(StoreFault) { try work(database) } catch {
+        do throws(StoreError) { try work(database) } catch {
             // Without a log a full disk keeps a flush from happening, and loses nothing: RocksDB
             // holds the rows in memory and goes on by itself when there is room.
             if !self.options.isLogged, case .full = error { throw error }
-            self.state.withLock { $0.fault = $0.fault ?? error }
+            self.state.withLock { $0.error = $0.error ?? error }
             throw error
         }
     }
@@ -163,7 +163,7 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     /// The directory above `directory` must be there.
     package func open(
         _ directory: String, _ options: StoreOptions
-    ) throws(StoreFault) -> any OrderedStore {
+    ) throws(StoreError) -> any OrderedStore {
         try options.check()
         self.cacheBytes.withLock { bytes in
             bytes = max(bytes, options.cacheBytes)
@@ -183,7 +183,7 @@ package final class RocksStoreFactory: StoreFactory, @unchecked Sendable {
     /// directory is locked or changed. Writes throw.
     package func openReadOnly(
         _ directory: String, _ options: StoreOptions
-    ) throws(StoreFault) -> any OrderedStore {
+    ) throws(StoreError) -> any OrderedStore {
         try options.check()
         return RocksStore(
             try RocksDatabase(directory, options, cache: self.cache, isReadOnly: true))

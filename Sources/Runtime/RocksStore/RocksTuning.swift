@@ -61,7 +61,7 @@ struct RocksTuning: Equatable {
 /// RocksDB's options for a store, for as long as it takes to open it.
 func makeRocksOptions(
     _ options: StoreOptions, sharing cache: OpaquePointer
-) throws(StoreFault) -> OpaquePointer {
+) throws(StoreError) -> OpaquePointer {
     let tuning = RocksTuning.of(options)
     guard let base = rocksdb_options_create(), let made = rocksdb_options_create() else {
         throw .device("no memory for options")
@@ -70,7 +70,7 @@ func makeRocksOptions(
     setTables(base, isLogged: options.isLogged, cache: cache)
     // What the C API has no function for. RocksDB must not resume by itself after a fault: a failed
     // fsync leaves the page cache lying about the disk, and the process is to end.
-    do throws(StoreFault) {
+    do throws(StoreError) {
         try rocksCall {
             rocksdb_get_options_from_string(
                 base,

@@ -25,7 +25,7 @@ final class RocksSnapshot: OrderedSnapshot, @unchecked Sendable {
         self.database.views.subtract(1, ordering: .relaxed)
     }
 
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.database.get(family, key, self.reads)
     }
 
@@ -88,7 +88,7 @@ final class RocksCursor: OrderedCursor {
         self.database.views.subtract(1, ordering: .relaxed)
     }
 
-    func next() throws(StoreFault) -> KeyValue? {
+    func next() throws(StoreError) -> KeyValue? {
         switch self.place {
         case .before(let key): withCBytes(key) { rocksdb_iter_seek(self.iterator, $0, $1) }
         case .on: rocksdb_iter_next(self.iterator)
@@ -119,19 +119,19 @@ func makeRocksCursor(
     _ database: RocksDatabase, _ family: Family, _ range: KeyRange,
     at snapshot: RocksSnapshot? = nil
 ) -> any OrderedCursor {
-    do throws(StoreFault) {
+    do throws(StoreError) {
         try database.options.check(family)
-        guard !range.isEmpty else { return EmptyCursor(fault: nil) }
+        guard !range.isEmpty else { return EmptyCursor(error: nil) }
         return RocksCursor(database, family, range, at: snapshot)
-    } catch { return EmptyCursor(fault: error) }
+    } catch { return EmptyCursor(error: error) }
 }
 
 /// The cursor of an empty range, or of a scan that was refused.
 final class EmptyCursor: OrderedCursor {
-    private let fault: StoreFault?
-    init(fault: StoreFault?) { self.fault = fault }
-    func next() throws(StoreFault) -> KeyValue? {
-        if let fault = self.fault { throw fault }
+    private let error: StoreError?
+    init(error: StoreError?) { self.error = error }
+    func next() throws(StoreError) -> KeyValue? {
+        if let error = self.error { throw error }
         return nil
     }
     func seek(_ key: [UInt8]) {}
@@ -139,10 +139,10 @@ final class EmptyCursor: OrderedCursor {
 
 /// The snapshot of a store that is closed.
 final class ClosedSnapshot: OrderedSnapshot {
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         throw .usedAfterClose
     }
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
-        EmptyCursor(fault: .usedAfterClose)
+        EmptyCursor(error: .usedAfterClose)
     }
 }

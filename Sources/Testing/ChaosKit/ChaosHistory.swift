@@ -87,7 +87,7 @@ package actor ChaosHistory {
 
     package func wasNotSent(_ object: RemotePath) { self.ledger.wasNotSent(object) }
 
-    package func becameUnknown(_ object: RemotePath, because fault: FileClientFault) {
+    package func becameUnknown(_ object: RemotePath, because fault: FileClientError) {
         self.ledger.becameUnknown(object)
         self.failures.lastWrite = "\(fault)"
     }
@@ -127,7 +127,7 @@ package actor ChaosHistory {
     }
 
     package func readFailed(
-        _ object: RemotePath, _ fault: FileClientFault, edge: String, isFinal: Bool
+        _ object: RemotePath, _ fault: FileClientError, edge: String, isFinal: Bool
     ) {
         if case .corrupted = fault {
             self.violations.append(

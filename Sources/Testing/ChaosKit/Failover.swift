@@ -60,16 +60,16 @@ package struct Failover: Sendable {
     }
 
     /// The caller is a task of the cluster's loop.
-    package func run() async throws(ChaosFault) -> FailoverReport {
+    package func run() async throws(ChaosError) -> FailoverReport {
         let trickle = Trickle(on: self.cluster)
         let outages = try await self.cluster.run(
-            preparing: { () throws(FileClientFault) in try await trickle.makeBuckets() },
+            preparing: { () throws(FileClientError) in try await trickle.makeBuckets() },
             under: { await trickle.run() }, endedBy: { await trickle.end() }
-        ) { () throws(ProcessClusterFault) in try await self.strike(under: trickle) }
+        ) { () throws(ProcessClusterError) in try await self.strike(under: trickle) }
         return FailoverReport(outages: outages)
     }
 
-    private func strike(under trickle: Trickle) async throws(ProcessClusterFault) -> [Outage] {
+    private func strike(under trickle: Trickle) async throws(ProcessClusterError) -> [Outage] {
         let blows =
             [Blow](repeating: .killed, count: self.plan.kills)
             + [Blow](repeating: .paused, count: self.plan.pauses)
@@ -94,7 +94,7 @@ package struct Failover: Sendable {
 
     private func recovery(
         of victim: NodeID, from blow: Blow, under trickle: Trickle
-    ) async throws(ProcessClusterFault) -> Duration? {
+    ) async throws(ProcessClusterError) -> Duration? {
         // A client of a silent edge waits for its own timeouts, which are not what is measured.
         if blow == .paused { await trickle.avoid(victim) }
         await trickle.struck()

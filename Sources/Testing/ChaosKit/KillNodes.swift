@@ -38,16 +38,16 @@ package struct KillNodes: Sendable {
     }
 
     /// The caller is a task of the cluster's loop.
-    package func run() async throws(ChaosFault) -> ChaosReport {
+    package func run() async throws(ChaosError) -> ChaosReport {
         let loop = self.cluster.loop
         let history = ChaosHistory(bucketCount: Workload.bucketCount, on: loop)
         let workload = Workload(self.cluster, history, seed: self.plan.seed)
         let (began, ended) = try await self.cluster.run(
-            preparing: { () throws(FileClientFault) in
+            preparing: { () throws(FileClientError) in
                 try await Workload.makeBuckets(in: self.cluster)
             },
             under: { await workload.run() }, endedBy: { await history.end() }
-        ) { () throws(ProcessClusterFault) in
+        ) { () throws(ProcessClusterError) in
             let began = loop.now
             try await self.disturb(history)
             return (began, loop.now)
@@ -59,7 +59,7 @@ package struct KillNodes: Sendable {
             checkSpan: loop.now - ended)
     }
 
-    private func disturb(_ history: ChaosHistory) async throws(ProcessClusterFault) {
+    private func disturb(_ history: ChaosHistory) async throws(ProcessClusterError) {
         var generator = SeededGenerator(seed: self.plan.seed)
         let end = self.cluster.loop.now + self.plan.span
         var singles: [NodeID] = []
@@ -84,13 +84,13 @@ package struct KillNodes: Sendable {
 
     private func kill(
         _ victims: [NodeID], _ history: ChaosHistory
-    ) async throws(ProcessClusterFault) {
+    ) async throws(ProcessClusterError) {
         let leaders = await self.cluster.leaders()
         await history.killing(victims, leaders: leaders)
         try await self.cluster.kill(victims)
         _ = try await self.cluster.wait(
             within: Self.recoveryTimeout, lookingEvery: Self.lookPause
-        ) { () throws(ProcessClusterFault) in
+        ) { () throws(ProcessClusterError) in
             try await self.cluster.checkThatAllRun()
             return await history.hasRecovered
         }

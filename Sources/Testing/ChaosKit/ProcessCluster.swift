@@ -57,7 +57,7 @@ package actor ProcessCluster {
     /// environment's first loop.
     package static func make(
         _ plan: Plan, in environment: RealEnvironment
-    ) async throws(ProcessClusterFault) -> ProcessCluster {
+    ) async throws(ProcessClusterError) -> ProcessCluster {
         let base = try Self.freeBasePort(plan.nodeCount, environment)
         let said = try await Self.run(
             ChildCommand(
@@ -98,7 +98,7 @@ package actor ProcessCluster {
     // MARK: - Starting and ending
 
     /// Starts a node's process and returns at once.
-    package func start(_ node: NodeID) async throws(ProcessClusterFault) {
+    package func start(_ node: NodeID) async throws(ProcessClusterError) {
         if let process = self.processes[node], process.isRunning { throw .alreadyRunning(node) }
         let directory = self.directory(of: node)
         let log = directory + "/log"
@@ -111,13 +111,13 @@ package actor ProcessCluster {
                 directory + "/identity", "--data", directory + "/data",
             ] + self.plan.nodeArguments,
             output: .appended(path: log), errors: .appended(path: log))
-        do throws(ProcessFault) {
+        do throws(ProcessError) {
             self.processes[node] = try await self.environment.start(command)
         } catch { throw .process(error) }
     }
 
     /// Starts every node that does not run, and waits until all take part.
-    package func startAll() async throws(ProcessClusterFault) {
+    package func startAll() async throws(ProcessClusterError) {
         for node in self.nodes where !(self.processes[node]?.isRunning ?? false) {
             try await self.start(node)
         }
@@ -125,7 +125,7 @@ package actor ProcessCluster {
     }
 
     /// Ends nodes as a power cut of their processes would: kill -9, all at once.
-    package func kill(_ nodes: [NodeID]) async throws(ProcessClusterFault) {
+    package func kill(_ nodes: [NodeID]) async throws(ProcessClusterError) {
         var ending: [(NodeID, ChildProcess)] = []
         for node in nodes {
             guard let process = self.processes[node], process.send(.kill) else {
@@ -141,18 +141,18 @@ package actor ProcessCluster {
     }
 
     /// Lets a node stand still (SIGSTOP), with all that it has open, until `resume`.
-    package func pause(_ node: NodeID) throws(ProcessClusterFault) {
+    package func pause(_ node: NodeID) throws(ProcessClusterError) {
         guard self.processes[node]?.send(.stop) == true else { throw .notRunning(node) }
     }
 
-    package func resume(_ node: NodeID) throws(ProcessClusterFault) {
+    package func resume(_ node: NodeID) throws(ProcessClusterError) {
         guard self.processes[node]?.send(.continue) == true else { throw .notRunning(node) }
     }
 
     /// Asks a node to end in good order (SIGTERM) and waits for it.
     package func terminate(
         _ node: NodeID
-    ) async throws(ProcessClusterFault) -> ChildProcess.ExitStatus {
+    ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
         guard let process = self.processes[node], process.send(.terminate) else {
             throw .notRunning(node)
         }
@@ -162,7 +162,7 @@ package actor ProcessCluster {
     /// Waits for a node that ends by itself.
     package func awaitEnd(
         _ node: NodeID, within timeout: Duration
-    ) async throws(ProcessClusterFault) -> ChildProcess.ExitStatus {
+    ) async throws(ProcessClusterError) -> ChildProcess.ExitStatus {
         guard let process = self.processes[node] else { throw .notRunning(node) }
         guard let status = await process.exitStatus(by: self.loop.now + timeout) else {
             throw .doesNotEnd(node)
@@ -186,7 +186,7 @@ package actor ProcessCluster {
     /// Waits until the nodes take part in their cluster.
     package func awaitReady(
         _ nodes: [NodeID], within timeout: Duration = .seconds(60)
-    ) async throws(ProcessClusterFault) {
+    ) async throws(ProcessClusterError) {
         let deadline = self.loop.now + timeout
         var waiting = nodes
         while true {
@@ -203,7 +203,7 @@ package actor ProcessCluster {
     }
 
     /// Throws when a node has ended that nobody has told to.
-    package func checkThatAllRun() async throws(ProcessClusterFault) {
+    package func checkThatAllRun() async throws(ProcessClusterError) {
         let ended = self.processes.sorted { $0.key < $1.key }.first { !$0.value.isRunning }
         guard let node = ended?.key else { return }
         let status = try await self.awaitEnd(node, within: Self.killTimeout)
@@ -223,7 +223,7 @@ package actor ProcessCluster {
 
     /// The end of what a node has written to its log.
     package func logTail(of node: NodeID) async -> String {
-        do throws(ProcessClusterFault) {
+        do throws(ProcessClusterError) {
             let path = self.directory(of: node) + "/log"
             let text = try await Self.contents(of: path, self.environment)
             return String(decoding: text.utf8.suffix(Self.logTailBytes), as: UTF8.self)
@@ -235,7 +235,7 @@ extension ProcessCluster {
     /// A base port from which on every port of every node can be listened on now.
     private static func freeBasePort(
         _ nodeCount: Int, _ environment: RealEnvironment
-    ) throws(ProcessClusterFault) -> UInt16 {
+    ) throws(ProcessClusterError) -> UInt16 {
         let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         var generator = SeededGenerator(seed: seed)
         for _ in 0..<Self.portTries {
@@ -249,7 +249,7 @@ extension ProcessCluster {
     }
 
     private static func isFree(_ port: UInt16, _ environment: RealEnvironment) -> Bool {
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let address = SocketAddress(host: "127.0.0.1", port: port)
             try environment.listen(on: address, loop: environment.loops[0]).close()
             return true
@@ -259,8 +259,8 @@ extension ProcessCluster {
     /// Runs a program to its end. Returns what it said when it failed, and nothing when it did not.
     private static func run(
         _ command: ChildCommand, _ environment: RealEnvironment
-    ) async throws(ProcessClusterFault) -> String {
-        do throws(ProcessFault) {
+    ) async throws(ProcessClusterError) -> String {
+        do throws(ProcessError) {
             let process = try await environment.start(command)
             let deadline = environment.now + Self.initTimeout
             guard let status = await process.exitStatus(by: deadline) else {
@@ -274,10 +274,10 @@ extension ProcessCluster {
 
     private static func contents(
         of path: String, _ environment: RealEnvironment
-    ) async throws(ProcessClusterFault) -> String {
+    ) async throws(ProcessClusterError) -> String {
         let files = environment.files
-        do throws(FileFault) {
-            let bytes = try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            let bytes = try await environment.blocking(.disk) { () throws(FileError) in
                 try files.contents(of: path, limit: 64 << 20)
             }
             return String(decoding: bytes, as: UTF8.self)

@@ -10,7 +10,7 @@ actor Trickle {
     /// Between two writes into one bucket: how fine the measurement is.
     private static let beat: Duration = .milliseconds(40)
     /// Writes into one bucket that are under way; at more the beat is skipped.
-    private static let mostUnderWay = 64
+    private static let maxUnderWay = 64
     private static let bodyBytes = 512
 
     nonisolated let loop: any EventLoop
@@ -39,7 +39,7 @@ actor Trickle {
         self.underWay = [Int](repeating: 0, count: Self.bucketCount)
     }
 
-    nonisolated func makeBuckets() async throws(FileClientFault) {
+    nonisolated func makeBuckets() async throws(FileClientError) {
         for bucket in self.buckets { try await self.clients[0].objects.ensureBucket(bucket) }
     }
 
@@ -61,7 +61,7 @@ actor Trickle {
             var number = 0
             while !self.isEnding {
                 for bucket in self.buckets.indices
-                where self.underWay[bucket] < Self.mostUnderWay {
+                where self.underWay[bucket] < Self.maxUnderWay {
                     self.underWay[bucket] += 1
                     let key = number
                     group.addTask { await self.write(key, to: bucket) }
@@ -76,7 +76,7 @@ actor Trickle {
         let began = self.loop.now
         let content = SeededContent(seed: UInt64(number), sizeBytes: Self.bodyBytes)
         let object = RemotePath(bucket: self.buckets[bucket], key: "\(number)")
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             try await self.clients[self.avoided].objects.put(bytes: content.bytes, as: object)
             self.acknowledged(in: bucket, began: began)
         } catch {

@@ -37,7 +37,7 @@ package struct Workload: Sendable {
     /// Makes the buckets that the workload writes to.
     package static func makeBuckets(
         in cluster: ProcessCluster
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let client = cluster.client()
         for number in 0..<Self.bucketCount {
             try await client.objects.ensureBucket(Self.bucketName(number))
@@ -80,7 +80,7 @@ package struct Workload: Sendable {
     private func overwrite(in bucket: Int) async {
         var generator = self.generator(2, bucket)
         var once = EdgeAttempts.Limits()
-        once.mostRounds = 1
+        once.maxRounds = 1
         let clients = self.cluster.nodes.map {
             self.cluster.client(edgesOf: [$0], attempts: once)
         }
@@ -113,7 +113,7 @@ package struct Workload: Sendable {
         _ content: SeededContent?, to object: RemotePath, _ bucket: Int, _ client: FileClient
     ) async -> Outcome {
         let began = await self.history.began(object, content)
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             if let content {
                 try await client.objects.put(bytes: content.bytes, as: object)
             } else {
@@ -165,7 +165,7 @@ package struct Workload: Sendable {
         _ object: RemotePath, _ client: FileClient, edge: String, isFinal: Bool
     ) async {
         let floor = await self.history.readFloor(object)
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let bytes = try await client.objects.bytes(of: object, limit: Self.largestObjectBytes)
             await self.history.read(object, bytes, since: floor, edge: edge, isFinal: isFinal)
         } catch {

@@ -1,6 +1,6 @@
 import Primitives
 
-/// What happened in a run: a hash over every decision, and the lines that a person can read.
+/// What happened in a run: a hash over every decision, and the lines that a user can read.
 ///
 /// Two runs of one seed have the same hash, in every process. Where they have not, something
 /// outside the seed decided: the order of a dictionary, an address, a thread.

@@ -78,7 +78,7 @@ package final class CrashRun {
         // What is deleted, left over or given up goes within seconds.
         settings.access.uploadLifetime = .seconds(4)
         settings.janitor.orphanGrace = .seconds(6)
-        settings.sweep.uploadPatience = .seconds(6)
+        settings.sweep.uploadTimeout = .seconds(6)
         settings.sweep.grace = .seconds(1)
         settings.sweep.period = .milliseconds(250)
         settings.janitor.pullPeriod = .milliseconds(250)

@@ -45,7 +45,7 @@ extension CrashStory {
     private static let missedPuts = 40
 
     /// No object is larger.
-    static let mostBytes = 8 << 20
+    static let maxBytes = 8 << 20
 
     /// Into what bodies are cut.
     var chunkBytes: Int {

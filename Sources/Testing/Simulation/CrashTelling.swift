@@ -26,7 +26,7 @@ final class CrashTelling: Sendable {
     /// How long the story's traces are followed behind its last act, as steps that may be one's last.
     private static let echo: Duration = .milliseconds(150)
     /// How long an act that was not done is tried again: until the dead are back and have joined.
-    private static let patience: Duration = .seconds(60)
+    private static let timeout: Duration = .seconds(60)
     private static let pause: Duration = .milliseconds(50)
 
     init(_ cluster: SimulatedCluster, _ story: CrashStory, _ point: CrashPoint?) {
@@ -47,18 +47,18 @@ final class CrashTelling: Sendable {
 
     func tell() async {
         do {
-            guard await self.cluster.join(self.cluster.machines, within: Self.patience),
-                await self.client.makeBucket(within: Self.patience)
+            guard await self.cluster.join(self.cluster.machines, within: Self.timeout),
+                await self.client.makeBucket(within: Self.timeout)
             else { return self.violate("the cluster did not begin") }
             for act in self.story.prelude { try await self.perform(act) }
             try await self.actUntilDeath()
-            guard await self.cluster.join(self.cluster.machines, within: Self.patience) else {
+            guard await self.cluster.join(self.cluster.machines, within: Self.timeout) else {
                 let missing = self.cluster.missing.map(\.name).joined(separator: " ")
                 return self.violate("the cluster is not whole again: \(missing)")
             }
             try await self.readBack()
             try await self.auditStores()
-            for leftover in await self.cluster.statesLeftOver(within: Self.patience) {
+            for leftover in await self.cluster.statesLeftOver(within: Self.timeout) {
                 self.violate("\(leftover) is left over")
             }
         } catch {
@@ -127,7 +127,7 @@ final class CrashTelling: Sendable {
     private func comeBack() async throws {
         guard let machine = self.cluster.machines.last else { return }
         self.cluster.restart(machine)
-        guard await self.cluster.replicasAreLevel(within: Self.patience) else {
+        guard await self.cluster.replicasAreLevel(within: Self.timeout) else {
             return self.violate("\(machine.name) does not catch up")
         }
         let count = self.cluster.installedStateCount(on: machine)
@@ -185,7 +185,7 @@ final class CrashTelling: Sendable {
     private func askOnce<Value: Sendable>(
         _ act: StoryAct, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
     ) async throws -> Bool? {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         while true {
             if let machine = self.cluster.running.first {
                 switch await request(machine) {
@@ -213,7 +213,7 @@ final class CrashTelling: Sendable {
     private func insist<Value: Sendable>(
         _ act: StoryAct, _ request: (SimulatedNode) async -> SimulatedClient.Answer<Value>
     ) async throws -> Value? {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         for attempt in 0... {
             let running = self.cluster.running
             if !running.isEmpty {
@@ -248,7 +248,7 @@ final class CrashTelling: Sendable {
                 }
                 try await self.check(key, through: machine) {
                     await self.client.getAtDoor(
-                        key, of: machine, limitBytes: CrashStory.mostBytes)
+                        key, of: machine, limitBytes: CrashStory.maxBytes)
                 }
             }
         }
@@ -258,7 +258,7 @@ final class CrashTelling: Sendable {
         _ key: ObjectKey, through machine: SimulatedNode,
         _ read: () async -> SimulatedClient.Answer<[UInt8]?>
     ) async throws {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         while true {
             let answer = await read()
             if case .success(let body) = answer {
@@ -289,7 +289,7 @@ final class CrashTelling: Sendable {
     /// Compares what stores hold with what objects name, until nothing is on its way any more.
     private func auditStores() async throws {
         let audit = StoreAudit(cluster: self.cluster, bucket: self.client.bucket)
-        let findings = try await audit.settle(self.cluster.machines, within: Self.patience)
+        let findings = try await audit.settle(self.cluster.machines, within: Self.timeout)
         for finding in findings.broken + findings.leftover { self.violate(finding) }
     }
 

@@ -28,8 +28,8 @@ final class ObjectBodies: Sendable {
     }
 
     /// What an upload of a body is tagged with: nobody computes the SHA-256 of its whole.
-    static func uploadTag(of value: UInt64) -> EntityTag {
-        guard let tag = EntityTag("upload-\(value)") else {
+    static func uploadTag(of value: UInt64) -> ObjectETag {
+        guard let tag = ObjectETag("upload-\(value)") else {
             brokenInvariant("a word and a number are an entity tag")
         }
         return tag
@@ -41,7 +41,7 @@ final class ObjectBodies: Sendable {
         ofBodyWith head: ObjectHead, having part: [UInt8], in range: Range<Int>
     ) -> UInt64? {
         let known = self.state.withLock { state -> (UInt64, Int)? in
-            let ofUpload = UInt64(head.entityTag.text.dropFirst("upload-".count))
+            let ofUpload = UInt64(head.etag.text.dropFirst("upload-".count))
             return (head.sha256.map { state.values[$0] } ?? ofUpload).flatMap { value in
                 state.sizes[value].map { (value, $0) }
             }

@@ -12,7 +12,7 @@ extension SimulatedClient {
     package func makeLink(
         to key: ObjectKey, at machine: SimulatedNode, expiresInSeconds: Int64 = 600
     ) async -> Answer<SignedLink> {
-        await self.askDoor(of: machine) { client throws(FileClientFault) in
+        await self.askDoor(of: machine) { client throws(FileClientError) in
             try await client.links.create(
                 LinkTerms(self.path(key), expiresInSeconds: expiresInSeconds))
         }

@@ -7,7 +7,7 @@ extension SimulatedClient {
     package func copy(
         _ source: ObjectKey, to target: ObjectKey, through machine: SimulatedNode
     ) async -> Answer<CopiedObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessFault) in
+        await self.ask(machine) { access, loop, deadline throws(AccessError) in
             let outcome = try await access.copy(
                 CopySource(ObjectName(bucket: self.bucket, key: source)),
                 to: ObjectName(bucket: self.bucket, key: target), CopyOptions(), on: loop,
@@ -25,7 +25,7 @@ extension SimulatedClient {
     package func openUpload(
         of key: ObjectKey, through machine: SimulatedNode
     ) async -> Answer<UploadID> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             try await access.openUpload(
                 of: key, in: self.bucket, attributes: ObjectAttributes(), deadline: deadline)
         }
@@ -35,7 +35,7 @@ extension SimulatedClient {
         _ number: PartNumber, of upload: UploadID, of key: ObjectKey, _ body: [UInt8],
         through machine: SimulatedNode
     ) async -> Answer<StoredPart> {
-        await self.ask(machine) { access, loop, deadline throws(AccessFault) in
+        await self.ask(machine) { access, loop, deadline throws(AccessError) in
             var stated = StatedBody()
             stated.sizeBytes = UInt64(body.count)
             return try await access.putPart(
@@ -46,14 +46,14 @@ extension SimulatedClient {
 
     /// Makes an object of all parts that have come.
     package func completeUpload(
-        _ upload: UploadID, of key: ObjectKey, tag: EntityTag, through machine: SimulatedNode
+        _ upload: UploadID, of key: ObjectKey, tag: ObjectETag, through machine: SimulatedNode
     ) async -> Answer<CompletedObject> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             let outcome = try await access.completeUpload(
                 upload, of: key, in: self.bucket, deadline: deadline
             ) { contents -> Result<UploadCompletion, Never> in
                 .success(
-                    UploadCompletion(parts: contents.parts.map(\.number), entityTag: tag))
+                    UploadCompletion(parts: contents.parts.map(\.number), etag: tag))
             }
             switch outcome {
             case .success(let object): return object

@@ -8,7 +8,7 @@ import Primitives
 import SimulatedRuntime
 import Telemetry
 
-/// What people do with objects, each request through one node: at the level of `ObjectAccess`, as a
+/// What users do with objects, each request through one node: at the level of `ObjectAccess`, as a
 /// door would in the node's process, or as a signed request to the node's S3 door.
 package struct SimulatedClient: Sendable {
     package let cluster: SimulatedCluster
@@ -22,7 +22,7 @@ package struct SimulatedClient: Sendable {
     }
 
     /// What became of a request; nil when nobody will ever say, because the node died or stood still.
-    package typealias Answer<Value> = Result<Value, AccessFault>?
+    package typealias Answer<Value> = Result<Value, AccessError>?
 
     package struct FetchedObject: Sendable {
         package let head: ObjectHead
@@ -32,7 +32,7 @@ package struct SimulatedClient: Sendable {
     package func createBucket(
         through machine: SimulatedNode
     ) async -> Answer<Buckets.BucketCreation> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             guard let owner = OwnerID(NewCluster.firstOwner) else {
                 brokenInvariant("the first owner has a name")
             }
@@ -58,7 +58,7 @@ package struct SimulatedClient: Sendable {
         _ key: ObjectKey, _ body: [UInt8], _ precondition: ObjectPrecondition = .none,
         through machine: SimulatedNode
     ) async -> Answer<StoredObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessFault) in
+        await self.ask(machine) { access, loop, deadline throws(AccessError) in
             var options = PutOptions()
             options.precondition = precondition
             options.stated.sizeBytes = UInt64(body.count)
@@ -72,7 +72,7 @@ package struct SimulatedClient: Sendable {
         _ key: ObjectKey, through machine: SimulatedNode,
         from source: @escaping @Sendable (any EventLoop) -> any BodySource
     ) async -> Answer<StoredObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessFault) in
+        await self.ask(machine) { access, loop, deadline throws(AccessError) in
             try await access.put(
                 key, in: self.bucket, source(loop), PutOptions(), on: loop, deadline: deadline)
         }
@@ -82,7 +82,7 @@ package struct SimulatedClient: Sendable {
     package func keepVersions(
         for lifetime: Duration? = nil, through machine: SimulatedNode
     ) async -> Answer<Bool> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             try await access.buckets.setVersionLifetime(
                 lifetime, of: self.bucket, deadline: deadline)
             try await access.buckets.setVersioning(.enabled, of: self.bucket, deadline: deadline)
@@ -97,7 +97,7 @@ package struct SimulatedClient: Sendable {
         _ key: ObjectKey, version: VersionName? = nil, range: Range<UInt64>? = nil,
         through machine: SimulatedNode
     ) async -> Answer<FetchedObject> {
-        await self.ask(machine) { access, loop, deadline throws(AccessFault) in
+        await self.ask(machine) { access, loop, deadline throws(AccessError) in
             let reader = try await access.read(
                 HashedObject(key, in: self.bucket), version: version, on: loop,
                 deadline: deadline)
@@ -109,7 +109,7 @@ package struct SimulatedClient: Sendable {
     }
 
     package func delete(_ key: ObjectKey, through machine: SimulatedNode) async -> Answer<Bool> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             try await access.delete(key, in: self.bucket, deadline: deadline)
             return true
         }
@@ -117,7 +117,7 @@ package struct SimulatedClient: Sendable {
 
     /// The first page of the bucket's keys.
     package func list(through machine: SimulatedNode) async -> Answer<[ObjectKey]> {
-        await self.ask(machine) { access, _, deadline throws(AccessFault) in
+        await self.ask(machine) { access, _, deadline throws(AccessError) in
             let page = try await access.list(ListObjects(bucket: self.bucket), deadline: deadline)
             return page.entries.map(\.key)
         }
@@ -126,7 +126,7 @@ package struct SimulatedClient: Sendable {
     package func ask<Value: Sendable>(
         _ machine: SimulatedNode,
         _ work:
-            @escaping @Sendable (ObjectAccess, any EventLoop, Instant) async throws(AccessFault)
+            @escaping @Sendable (ObjectAccess, any EventLoop, Instant) async throws(AccessError)
             -> Value
     ) async -> Answer<Value> {
         guard let node = self.cluster.node(on: machine) else {
@@ -135,8 +135,8 @@ package struct SimulatedClient: Sendable {
         let environment = machine.environment
         let loop = environment.simulatedLoops[0]
         let limit = self.requestLimit
-        return await self.cluster.ask(machine, patience: limit + .seconds(20)) {
-            do throws(AccessFault) {
+        return await self.cluster.ask(machine, timeout: limit + .seconds(20)) {
+            do throws(AccessError) {
                 return .success(try await work(node.access, loop, environment.now + limit))
             } catch { return .failure(error) }
         }
@@ -151,7 +151,7 @@ extension SimulatedClient {
     package func putAtDoor(
         _ key: ObjectKey, _ body: [UInt8], of machine: SimulatedNode
     ) async -> Answer<Bool> {
-        await self.askDoor(of: machine) { client throws(FileClientFault) in
+        await self.askDoor(of: machine) { client throws(FileClientError) in
             try await client.objects.put(bytes: body, as: self.path(key))
             return true
         }
@@ -160,9 +160,9 @@ extension SimulatedClient {
     /// The bytes of an object by one request; nil inside where there is none.
     package func getAtDoor(
         _ key: ObjectKey, of machine: SimulatedNode,
-        limitBytes: Int = Workload.mostBodyBytes
+        limitBytes: Int = Workload.maxBodyBytes
     ) async -> Answer<[UInt8]?> {
-        await self.askDoor(of: machine) { client throws(FileClientFault) in
+        await self.askDoor(of: machine) { client throws(FileClientError) in
             try await client.objects.bytes(of: self.path(key), limit: limitBytes)
         }
     }
@@ -173,29 +173,29 @@ extension SimulatedClient {
 
     func askDoor<Value: Sendable>(
         of machine: SimulatedNode,
-        _ work: @escaping @Sendable (FileClient) async throws(FileClientFault) -> Value
+        _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
     ) async -> Answer<Value> {
-        await self.atDoor(of: machine, work)?.mapError { AccessFault($0) }
+        await self.atDoor(of: machine, work)?.mapError { AccessError($0) }
     }
 
     /// Has a client on the laptop speak with one machine's edge; nil when nobody will ever say what
     /// became of it.
     package func atDoor<Value: Sendable>(
         of machine: SimulatedNode,
-        _ work: @escaping @Sendable (FileClient) async throws(FileClientFault) -> Value
-    ) async -> Result<Value, FileClientFault>? {
+        _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
+    ) async -> Result<Value, FileClientError>? {
         var options = FileClientOptions(
             edges: [EdgeAddress(Self.edge(of: machine))],
             accessKey: self.cluster.credentials.accessKey,
             secret: Redacted(self.cluster.credentials.secret))
-        options.attempts.mostRounds = 1
+        options.attempts.maxRounds = 1
         let environment = self.cluster.laptop.environment
         let checked = options
-        return await self.cluster.ask(self.cluster.laptop, patience: .seconds(90)) {
+        return await self.cluster.ask(self.cluster.laptop, timeout: .seconds(90)) {
             let client = FileClient(
                 environment, loop: environment.simulatedLoops[0], options: checked)
             defer { client.close() }
-            do throws(FileClientFault) { return .success(try await work(client)) } catch {
+            do throws(FileClientError) { return .success(try await work(client)) } catch {
                 return .failure(error)
             }
         }
@@ -208,7 +208,7 @@ extension SimulatedClient {
 }
 
 /// What a fault says of the request that met it, when nothing is wrong with the request.
-package enum FaultMeaning: Sendable {
+package enum ErrorMeaning: Sendable {
     /// Certainly not done, and may be asked for again.
     case notDone
     /// Not done now, and nothing has changed: no copy could be had.
@@ -219,8 +219,8 @@ package enum FaultMeaning: Sendable {
     case wrong
 }
 
-extension AccessFault {
-    package var meaning: FaultMeaning {
+extension AccessError {
+    package var meaning: ErrorMeaning {
         switch self {
         case .unavailable, .overloaded, .diskFull: .notDone
         case .unreadable: .unreadable
@@ -234,9 +234,9 @@ extension AccessFault {
     }
 }
 
-extension AccessFault {
+extension AccessError {
     /// What a client learned from an edge, in the terms of the edge.
-    fileprivate init(_ fault: FileClientFault) {
+    fileprivate init(_ fault: FileClientError) {
         switch fault {
         case .noEdgeAnswered(_, _, let last, _, _):
             switch last {

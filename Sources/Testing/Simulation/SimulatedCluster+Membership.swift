@@ -10,7 +10,7 @@ import SimulatedRuntime
 /// Nodes that come and go while a story goes on, as `holdfast node add|drain|remove` has it.
 extension SimulatedCluster {
     /// What an operator's command is waited for.
-    private static let patience: Duration = .seconds(240)
+    private static let timeout: Duration = .seconds(240)
 
     /// An operator at the laptop, who knows the nodes that there are now.
     package func makeOperator() -> ClusterOperator {
@@ -33,8 +33,8 @@ extension SimulatedCluster {
     @discardableResult
     package func addNode(
         _ roles: NodeRoles = .all, zone: String, by admin: ClusterOperator
-    ) async throws(OperatorFault) -> SimulatedNode {
-        let record = try await self.operate { () async throws(OperatorFault) in
+    ) async throws(OperatorError) -> SimulatedNode {
+        let record = try await self.operate { () async throws(OperatorError) in
             try await admin.allocate { node, _ in
                 NodeRecord(
                     descriptor: NodeDescriptor(id: node, zone: zone),
@@ -53,8 +53,8 @@ extension SimulatedCluster {
             "n\(record.id)", host: SimulatedIdentities.host(of: record.id),
             capacityBytes: self.settings.diskBytes)
         let files = machine.environment.files
-        do throws(FileFault) {
-            try await machine.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await machine.environment.blocking(.disk) { () throws(FileError) in
                 try files.makeDirectoryDurably(Self.identityDirectory)
             }
         } catch { throw .refused("a new disk fails: \(error)") }
@@ -65,16 +65,16 @@ extension SimulatedCluster {
     /// Takes a node's votes away, and waits until it has none.
     package func drain(
         _ machine: SimulatedNode, by admin: ClusterOperator
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
         // By the operator's own clock.
-        let end = self.laptop.environment.now + Self.patience
-        let isDone = try await self.operate { () async throws(OperatorFault) in
+        let end = self.laptop.environment.now + Self.timeout
+        let isDone = try await self.operate { () async throws(OperatorError) in
             try await admin.beginDrain(of: node)
             return try await admin.awaitDrain(of: node, by: end) { _ in }
         }
         guard isDone else {
-            let standings = try await self.operate { () async throws(OperatorFault) in
+            let standings = try await self.operate { () async throws(OperatorError) in
                 try await admin.standings()
             }
             throw .refused("node \(node) still votes: \(standings)")
@@ -84,9 +84,9 @@ extension SimulatedCluster {
     /// Takes a drain back.
     package func undrain(
         _ machine: SimulatedNode, by admin: ClusterOperator
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
-        try await self.operate { () async throws(OperatorFault) in try await admin.undrain(node) }
+        try await self.operate { () async throws(OperatorError) in try await admin.undrain(node) }
     }
 
     /// Takes a node out for ever.
@@ -94,8 +94,8 @@ extension SimulatedCluster {
     /// - Parameter isLost: it may still vote; its machine is gone.
     package func remove(
         _ node: NodeID, isLost: Bool, acceptedLoss: Int = 0, by admin: ClusterOperator
-    ) async throws(OperatorFault) {
-        try await self.operate { () async throws(OperatorFault) in
+    ) async throws(OperatorError) {
+        try await self.operate { () async throws(OperatorError) in
             try await admin.remove(node, isLost: isLost, acceptedLoss: acceptedLoss)
         }
     }
@@ -103,12 +103,12 @@ extension SimulatedCluster {
     /// Waits until a node votes in every group.
     package func awaitVotes(
         of machine: SimulatedNode, by admin: ClusterOperator
-    ) async throws(OperatorFault) {
+    ) async throws(OperatorError) {
         let node = self.nodeID(of: machine)
         let groups = NewCluster.groups()
-        let end = self.simulator.now + Self.patience
+        let end = self.simulator.now + Self.timeout
         while self.simulator.now < end {
-            let standings = try await self.operate { () async throws(OperatorFault) in
+            let standings = try await self.operate { () async throws(OperatorError) in
                 try await admin.standings()
             }
             if standings.first(where: { $0.record.id == node })?.votesIn == groups { return }
@@ -127,11 +127,11 @@ extension SimulatedCluster {
 
     /// Does on the laptop what an operator's process does.
     private func operate<Value: Sendable>(
-        _ work: @escaping @Sendable () async throws(OperatorFault) -> Value
-    ) async throws(OperatorFault) -> Value {
-        let answer = await self.ask(self.laptop, patience: Self.patience) {
-            () -> Result<Value, OperatorFault> in
-            do throws(OperatorFault) { return .success(try await work()) } catch {
+        _ work: @escaping @Sendable () async throws(OperatorError) -> Value
+    ) async throws(OperatorError) -> Value {
+        let answer = await self.ask(self.laptop, timeout: Self.timeout) {
+            () -> Result<Value, OperatorError> in
+            do throws(OperatorError) { return .success(try await work()) } catch {
                 return .failure(error)
             }
         }

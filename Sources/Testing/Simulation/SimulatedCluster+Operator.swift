@@ -36,7 +36,7 @@ extension SimulatedCluster {
         else { return nil }
         let deadline = machine.environment.now + Self.questionLimit
         let found: [NodeRecord]?? = await self.ask(machine) {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 let answer = try await cluster.query(
                     NodesQuery(), in: .system, freshness: .linearizable, deadline: deadline)
                 guard let nodes = answer.found else { return nil }

@@ -20,7 +20,7 @@ import Telemetry
 /// are maps that forget what was not synced.
 package final class SimulatedCluster: Sendable {
     package let simulator: Simulator
-    /// The machine that people's clients run on. It never fails.
+    /// The machine that users' clients run on. It never fails.
     package let laptop: SimulatedNode
     package let settings: SimulatedClusterSettings
     package let credentials: SimulatedCredentials
@@ -37,7 +37,7 @@ package final class SimulatedCluster: Sendable {
     private struct Process: Sendable {
         let environment: SimulatedEnvironment
         var node: Node?
-        var fault: NodeFault?
+        var fault: NodeError?
     }
 
     /// Puts the machines into a world and writes their identities to their disks; `start` runs them.
@@ -129,8 +129,8 @@ package final class SimulatedCluster: Sendable {
             identity.configuration.node, cluster: identity.configuration.cluster)
         let security = NodeSecurity(
             peers: ClearChannelSecurity(identity: card, requiresNode: true), doors: nil)
-        let started: Result<Node, NodeFault>
-        do throws(NodeFault) {
+        let started: Result<Node, NodeError>
+        do throws(NodeError) {
             started = .success(
                 try await Node.start(
                     identity, options, security: security, in: environment,
@@ -171,7 +171,7 @@ package final class SimulatedCluster: Sendable {
     }
 
     /// Why the machine's node refused to start; nil where it did not.
-    package func startFault(on machine: SimulatedNode) -> NodeFault? {
+    package func startError(on machine: SimulatedNode) -> NodeError? {
         self.member(on: machine)?.process?.fault
     }
 
@@ -218,15 +218,15 @@ package final class SimulatedCluster: Sendable {
     }
 
     /// Does something in a machine's process, and gives up when that process dies or takes longer
-    /// than `patience`: nil then, and whether it was done is not known.
+    /// than `timeout`: nil then, and whether it was done is not known.
     package func ask<Value: Sendable>(
-        _ machine: SimulatedNode, patience: Duration = .seconds(40),
+        _ machine: SimulatedNode, timeout: Duration = .seconds(40),
         _ work: @escaping @Sendable () async -> Value
     ) async -> Value? {
         let promise = Promise<Value>()
         let environment = machine.environment
         let loop = self.simulator.loop
-        let end = self.simulator.now + patience
+        let end = self.simulator.now + timeout
         environment.simulatedLoops[0].spawn { promise.keep(await work()) }
         loop.spawn {
             while promise.isOpen, environment.isAlive, loop.now < end {
@@ -238,8 +238,8 @@ package final class SimulatedCluster: Sendable {
     }
 }
 
-extension NodeFault {
-    /// Whether another start may succeed; the others want a person.
+extension NodeError {
+    /// Whether another start may succeed; the others want a user.
     fileprivate var mayPass: Bool {
         switch self {
         case .file, .store, .cannotListen, .stopped: true
@@ -294,7 +294,7 @@ package struct SimulatedClusterSettings: Sendable {
         self.sweep.expiryPeriod = .seconds(5)
         self.disk.ballastBytes = 128 << 10
         self.disk.markBytes = 512 << 10
-        self.sweep.uploadPatience = .seconds(30)
+        self.sweep.uploadTimeout = .seconds(30)
         self.placement.grace = .seconds(2)
         self.placement.period = .seconds(1)
         self.access.uploadLifetime = .seconds(18)

@@ -181,7 +181,7 @@ struct SimulationStory: Sendable {
     private var missing: [String] {
         let sound = self.sound.map(\.index)
         return self.cluster.missing.filter { sound.contains($0.index) }.map { machine in
-            let fault = self.cluster.startFault(on: machine)
+            let fault = self.cluster.startError(on: machine)
             return machine.name + (fault.map { " (\($0))" } ?? "")
         }
     }

@@ -26,14 +26,14 @@ package struct StateAgreement {
 
     /// Compares all running replicas with each other and with what was seen before at the same
     /// index; says what differs.
-    package mutating func observe(_ cluster: SimulatedCluster) throws(StoreFault) -> [String] {
+    package mutating func observe(_ cluster: SimulatedCluster) throws(StoreError) -> [String] {
         var differences: [String] = []
         for machine in cluster.machines {
             guard let meta = cluster.node(on: machine)?.meta else { continue }
             for state in meta.states.all {
                 let group = state.group
                 let (applied, digest): (LogIndex, UInt64)
-                do throws(StoreFault) { (applied, digest) = try Self.digest(of: state) } catch {
+                do throws(StoreError) { (applied, digest) = try Self.digest(of: state) } catch {
                     // A machine that is about to die may do so under this very read.
                     if cluster.node(on: machine) == nil { break }
                     throw error
@@ -95,7 +95,7 @@ package struct StateAgreement {
     /// A hash over every pair of a state, in order.
     package static func digest(
         of state: GroupState
-    ) throws(StoreFault) -> (applied: LogIndex, digest: UInt64) {
+    ) throws(StoreError) -> (applied: LogIndex, digest: UInt64) {
         let snapshot = state.store.snapshot()
         let applied = try CatalogView(snapshot).applied()?.index ?? .zero
         var digest: UInt64 = 0

@@ -114,7 +114,7 @@ package struct StoreAudit: Sendable {
         guard let store = self.cluster.node(on: machine)?.store else { return nil }
         let found: [ChunkKey]?? = await self.cluster.ask(machine) {
             var chunks: [ChunkKey] = []
-            do throws(ChunkStoreFault) {
+            do throws(ChunkStoreError) {
                 while true {
                     let page = try await store.inventory(
                         after: chunks.last?.name, limit: CatalogLimits.chunksPerSweep)

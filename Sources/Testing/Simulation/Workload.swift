@@ -11,7 +11,7 @@ package final class Workload: Sendable {
     fileprivate struct State {
         var violations: [String] = []
         /// What is known of a value's entity tag, for conditional puts.
-        var tags: [UInt64: EntityTag] = [:]
+        var tags: [UInt64: ObjectETag] = [:]
         /// What was seen last of each object.
         var seen: [ObjectKey: UInt64] = [:]
         var tally = OperationTally()
@@ -34,7 +34,7 @@ package final class Workload: Sendable {
     private let state = Mutex(State())
 
     /// The largest body a client stores.
-    static let mostBodyBytes = 700 << 10
+    static let maxBodyBytes = 700 << 10
 
     init(_ client: SimulatedClient, keyCount: Int) {
         self.client = client
@@ -92,7 +92,7 @@ package final class Workload: Sendable {
         switch await self.client.put(key, body, precondition, through: machine) {
         case .success(let stored):
             self.state.withLock { state in
-                state.tags[value] = stored.entityTag
+                state.tags[value] = stored.etag
                 state.seen[key] = value
                 state.keep(key, stored.version, value)
             }
@@ -120,7 +120,7 @@ package final class Workload: Sendable {
     /// Uploads a body in parts, each request through another node. What is left behind when a part
     /// does not come is for the cluster to clear away.
     private func upload(_ key: ObjectKey, _ generator: inout SeededGenerator) async {
-        let (value, body) = self.bodies.make(sizeBytes: generator.below(Self.mostBodyBytes))
+        let (value, body) = self.bodies.make(sizeBytes: generator.below(Self.maxBodyBytes))
         let tag = ObjectBodies.uploadTag(of: value)
         guard let first = generator.pick(self.cluster.running),
             let upload = self.begun(key, await self.client.openUpload(of: key, through: first))
@@ -202,8 +202,8 @@ package final class Workload: Sendable {
     private func getRange(
         _ key: ObjectKey, through machine: SimulatedNode, _ generator: inout SeededGenerator
     ) async {
-        let start = generator.below(Self.mostBodyBytes)
-        let range = start..<start + 1 + generator.below(Self.mostBodyBytes)
+        let start = generator.below(Self.maxBodyBytes)
+        let range = start..<start + 1 + generator.below(Self.maxBodyBytes)
         let call = self.history.mark()
         let wanted = UInt64(range.lowerBound)..<UInt64(range.upperBound)
         switch await self.client.get(key, range: wanted, through: machine) {
@@ -287,7 +287,7 @@ package final class Workload: Sendable {
         }
         if let head {
             self.state.withLock { state in
-                state.tags[value] = head.entityTag
+                state.tags[value] = head.etag
                 state.seen[key] = value
             }
         }
@@ -307,7 +307,7 @@ package final class Workload: Sendable {
         switch generator.below(10) {
         case ..<5: generator.below(4 << 10)
         case ..<8: generator.below(200 << 10)
-        default: generator.below(Self.mostBodyBytes)
+        default: generator.below(Self.maxBodyBytes)
         }
     }
 
@@ -322,7 +322,7 @@ package final class Workload: Sendable {
     }
 
     private func note(
-        _ key: ObjectKey, _ action: ObjectOperation.Action, failed fault: AccessFault, call: Int
+        _ key: ObjectKey, _ action: ObjectOperation.Action, failed fault: AccessError, call: Int
     ) {
         switch fault.meaning {
         case .unknown: self.note(key, action, .unknown, call: call)

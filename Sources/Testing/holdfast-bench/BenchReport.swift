@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Primitives
 
 /// What became of one operation.

@@ -23,7 +23,7 @@ enum MetaCommand {
 
     static func run(_ words: [String], in environment: RealEnvironment) async -> Int32 {
         let parser = OptionParser(values: ["identity", "authority", "buckets"])
-        do throws(OptionFault) {
+        do throws(OptionError) {
             let options = try parser.parse(words)
             let workload = try Self.workload(options, ProgramEnvironment.variables)
             guard let identity = options.value("identity"),
@@ -44,7 +44,7 @@ enum MetaCommand {
         _ workload: MetaWorkload, identity: String, authority: String,
         in environment: RealEnvironment
     ) async -> Int32 {
-        do throws(BenchFault) {
+        do throws(BenchError) {
             let cluster = try await ClusterOperator.joined(
                 identityDirectory: identity, authorityDirectory: authority, in: environment)
             let report = try await workload.run(by: cluster, in: environment)
@@ -59,8 +59,8 @@ enum MetaCommand {
 
     private static func workload(
         _ options: ParsedOptions, _ variables: [String: String]
-    ) throws(OptionFault) -> MetaWorkload {
-        func number(_ name: String, _ fallback: Int, _ range: ClosedRange<Int>) throws(OptionFault)
+    ) throws(OptionError) -> MetaWorkload {
+        func number(_ name: String, _ fallback: Int, _ range: ClosedRange<Int>) throws(OptionError)
             -> Int
         {
             guard let text = variables[name] else { return fallback }

@@ -41,7 +41,7 @@ struct MetaWorkload: Sendable {
 
     func run(
         by cluster: ClusterClient, in environment: any Environment
-    ) async throws(BenchFault) -> BenchReport {
+    ) async throws(BenchError) -> BenchReport {
         let objects = try await BenchObjects(
             cluster: cluster, keys: self.keys, valueBytes: self.valueBytes,
             names: Self.bucketNames(self.buckets), callTimeout: Self.callTimeout,
@@ -117,7 +117,7 @@ struct BenchObjects: Sendable {
     private let valueBytes: Int
     private let areScattered: Bool
     private let buckets: [Bucket]
-    private let entityTag: EntityTag
+    private let etag: ObjectETag
     private let layout: LayoutVersion
 
     /// Makes the buckets that are not there.
@@ -126,8 +126,8 @@ struct BenchObjects: Sendable {
     init(
         cluster: ClusterClient, keys: Int, valueBytes: Int, names: [BucketName],
         areScattered: Bool = false, callTimeout: Duration, environment: any Environment
-    ) async throws(BenchFault) {
-        guard let entityTag = EntityTag(String(repeating: "0", count: 32)) else {
+    ) async throws(BenchError) {
+        guard let etag = ObjectETag(String(repeating: "0", count: 32)) else {
             brokenInvariant("digits make a valid entity tag")
         }
         guard let layout = cluster.layout else { throw .refused("it has no layout") }
@@ -137,11 +137,11 @@ struct BenchObjects: Sendable {
         self.keys = keys
         self.valueBytes = valueBytes
         self.areScattered = areScattered
-        self.entityTag = entityTag
+        self.etag = etag
         self.layout = layout.version
         var made: [Bucket] = []
         for name in names {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 made.append(
                     try await Self.bucket(
                         name, of: cluster, deadline: environment.now + callTimeout))
@@ -152,7 +152,7 @@ struct BenchObjects: Sendable {
 
     private static func bucket(
         _ name: BucketName, of cluster: ClusterClient, deadline: Instant
-    ) async throws(ClusterFault) -> Bucket {
+    ) async throws(ClusterError) -> Bucket {
         guard let owner = OwnerID("bench") else { brokenInvariant("a fixed name is valid") }
         let key = try await cluster.makeBucketKey(for: name, deadline: deadline)
         let create = CreateBucket(name: name, owner: owner, wrappedKey: key.bytes)
@@ -165,9 +165,9 @@ struct BenchObjects: Sendable {
     private var deadline: Instant { self.environment.now + self.callTimeout }
 
     /// Whether the last of the keys is not there, which a run puts last.
-    func areMissing() async throws(BenchFault) -> Bool {
+    func areMissing() async throws(BenchError) -> Bool {
         let (bucket, key) = self.name(self.keys - 1)
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             return try await self.cluster.query(
                 ObjectQuery(key, in: bucket.name, withManifest: false), deadline: self.deadline)
                 == .absent
@@ -177,11 +177,11 @@ struct BenchObjects: Sendable {
     /// One command of the catalog: what an edge submits for a small PUT.
     func put(_ number: Int) async -> BenchOutcome {
         let (bucket, key) = self.name(number)
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let value = self.value(number)
             let put = PutObject(
                 bucket: bucket.name, key: key, size: UInt64(value.count),
-                entityTag: self.entityTag,
+                etag: self.etag,
                 sha256: [UInt8](repeating: 0x5a, count: 32),
                 attributes: ObjectAttributes(contentType: "application/octet-stream"),
                 content: ObjectContent(
@@ -195,7 +195,7 @@ struct BenchObjects: Sendable {
 
     func read(_ number: Int) async -> BenchOutcome {
         let (bucket, key) = self.name(number)
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let answer = try await self.cluster.query(
                 ObjectQuery(key, in: bucket.name, withManifest: true), deadline: self.deadline)
             guard case .inline(_, let bytes) = answer.found?.manifest else { return .wrongValue }
@@ -206,7 +206,7 @@ struct BenchObjects: Sendable {
     /// A page of keys behind this one, of a full page's length where the bucket goes on so far.
     func list(behind number: Int) async -> BenchOutcome {
         let (bucket, key) = self.name(number)
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             let answer = try await self.cluster.query(
                 ObjectsQuery(ListObjects(bucket: bucket.name, start: .after(key.utf8))),
                 deadline: self.deadline)

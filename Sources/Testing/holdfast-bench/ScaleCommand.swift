@@ -28,7 +28,7 @@ enum ScaleCommand {
             "identity", "authority", "small", "large", "rounds", "clients", "within",
         ])
         let options: ParsedOptions
-        do throws(OptionFault) { options = try parser.parse(words) } catch {
+        do throws(OptionError) { options = try parser.parse(words) } catch {
             if case .helpWanted = error {
                 Terminal.write(Self.usage, to: .output)
                 return 0
@@ -39,7 +39,7 @@ enum ScaleCommand {
         else { return Self.refuse("--identity and --authority are needed") }
         let workload: ScaleWorkload
         let percent: Int
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             let sources = SettingSources(options: options)
             let counts = ScaleWorkload.objectCounts
             workload = ScaleWorkload(
@@ -50,7 +50,7 @@ enum ScaleCommand {
                 report: { Terminal.write($0 + "\n", to: .errors) })
             percent = try sources.number("within", in: 0...1_000) ?? 20
         } catch { return Self.refuse("\(error)") }
-        do throws(BenchFault) {
+        do throws(BenchError) {
             let cluster = try await ClusterOperator.joined(
                 identityDirectory: identity, authorityDirectory: authority, in: environment)
             let report = try await workload.run(by: cluster, in: environment)

@@ -29,7 +29,7 @@ struct ScaleWorkload: Sendable {
     /// Fills the buckets where they are not full yet, and measures both.
     func run(
         by cluster: ClusterClient, in environment: any Environment
-    ) async throws(BenchFault) -> ScaleReport {
+    ) async throws(BenchError) -> ScaleReport {
         let names = try Self.names(in: cluster)
         let small = try await self.bucket(names.0, self.small, cluster, environment)
         try await self.fill(small, self.small, environment)
@@ -47,7 +47,7 @@ struct ScaleWorkload: Sendable {
     /// Two buckets that belong to different groups.
     private static func names(
         in cluster: ClusterClient
-    ) throws(BenchFault) -> (BucketName, BucketName) {
+    ) throws(BenchError) -> (BucketName, BucketName) {
         var first: (name: BucketName, group: GroupID)?
         for number in 0..<1_000 {
             guard let name = BucketName("bench-scale-\(number)"),
@@ -64,7 +64,7 @@ struct ScaleWorkload: Sendable {
 
     private func bucket(
         _ name: BucketName, _ count: Int, _ cluster: ClusterClient, _ environment: any Environment
-    ) async throws(BenchFault) -> BenchObjects {
+    ) async throws(BenchError) -> BenchObjects {
         try await BenchObjects(
             cluster: cluster, keys: count, valueBytes: Self.valueBytes, names: [name],
             areScattered: true, callTimeout: Self.callTimeout, environment: environment)
@@ -72,7 +72,7 @@ struct ScaleWorkload: Sendable {
 
     private func fill(
         _ objects: BenchObjects, _ count: Int, _ environment: any Environment
-    ) async throws(BenchFault) {
+    ) async throws(BenchError) {
         guard try await objects.areMissing() else { return }
         let numbers = OperationCount()
         let start = environment.now
@@ -98,7 +98,7 @@ struct ScaleWorkload: Sendable {
     /// One turn of each kind for either bucket.
     private func round(
         _ number: Int, _ small: BenchObjects, _ large: BenchObjects, _ environment: any Environment
-    ) async throws(BenchFault) -> ScaleReport {
+    ) async throws(BenchError) -> ScaleReport {
         var report = ScaleReport(small: self.small, large: self.large)
         for operation in ScaleOperation.allCases {
             // Who goes first changes, so that neither always finds the machine just used.

@@ -51,7 +51,7 @@ enum HoldfastChaos {
         if ["help", "--help", "-h"].contains(name) { Self.leave(0, Self.help) }
         let scenario: Scenario
         let options: ParsedOptions
-        do throws(OptionFault) {
+        do throws(OptionError) {
             switch name {
             case "kill-nodes":
                 options = try OptionParser(values: ["minutes", "seed", "dir"]).parse(Array(words))
@@ -64,7 +64,7 @@ enum HoldfastChaos {
             if error == .helpWanted { Self.leave(0, Self.help) }
             Self.leave(2, "error: \(error); see holdfast-chaos --help\n")
         }
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             scenario = try Self.scenario(name, SettingSources(options: options), options)
         } catch { Self.leave(2, "error: \(error)\n") }
         let directory = options.value("dir")
@@ -76,7 +76,7 @@ enum HoldfastChaos {
 
     private static func scenario(
         _ name: String, _ sources: SettingSources, _ options: ParsedOptions
-    ) throws(SettingsFault) -> Scenario {
+    ) throws(SettingsError) -> Scenario {
         if name == "failover" {
             return .failover(
                 Failover.Plan(
@@ -89,7 +89,7 @@ enum HoldfastChaos {
             seed: try Self.seed(options))
     }
 
-    private static func seed(_ options: ParsedOptions) throws(SettingsFault) -> UInt64? {
+    private static func seed(_ options: ParsedOptions) throws(SettingsError) -> UInt64? {
         guard let text = options.value("seed") else { return nil }
         guard let seed = UInt64(text) else {
             throw .malformed("--seed", value: text, wanted: "a whole number")
@@ -107,7 +107,7 @@ enum HoldfastChaos {
             return Self.failed("this program's own path is not known, so neither is holdfast's")
         }
         Terminal.write("cluster in \(directory)\n", to: .output)
-        do throws(ProcessClusterFault) {
+        do throws(ProcessClusterError) {
             let cluster = try await ProcessCluster.make(
                 ProcessCluster.Plan(program: program, directory: directory), in: environment)
             let status = await Self.run(scenario, on: cluster, environment)
@@ -124,7 +124,7 @@ enum HoldfastChaos {
         let tell: @Sendable (String) -> Void = { Terminal.write($0 + "\n", to: .output) }
         let lines: [String]
         let holds: Bool
-        do throws(ChaosFault) {
+        do throws(ChaosError) {
             switch scenario {
             case .killNodes(let minutes, let seed):
                 let seed =
@@ -144,8 +144,8 @@ enum HoldfastChaos {
 
     private static func remove(_ directory: String, _ environment: RealEnvironment) async -> Int32 {
         let files = environment.files
-        do throws(FileFault) {
-            try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await environment.blocking(.disk) { () throws(FileError) in
                 try files.removeTree(directory)
             }
             return 0

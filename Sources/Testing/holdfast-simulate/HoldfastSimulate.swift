@@ -51,7 +51,7 @@ enum HoldfastSimulate {
 
     private static func run(_ words: [String], in environment: RealEnvironment) async -> Int32 {
         let options: ParsedOptions
-        do throws(OptionFault) { options = try Self.parser.parse(words) } catch {
+        do throws(OptionError) { options = try Self.parser.parse(words) } catch {
             if error == .helpWanted {
                 Terminal.write(Self.usage, to: .output)
                 return 0
@@ -59,7 +59,7 @@ enum HoldfastSimulate {
             return Self.refuse("\(error)")
         }
         let isGood: Bool
-        do throws(UsageFault) {
+        do throws(UsageError) {
             let jobs = try Self.number(options, "jobs", in: 1...1024)
             let workers = try WorkerProcesses(environment, width: jobs.map(Int.init))
             if options.isGiven("story") {
@@ -75,10 +75,10 @@ enum HoldfastSimulate {
 
     static func number(
         _ options: ParsedOptions, _ name: String, in range: ClosedRange<UInt64>
-    ) throws(UsageFault) -> UInt64? {
+    ) throws(UsageError) -> UInt64? {
         guard let text = options.value(name) else { return nil }
         guard let number = UInt64(text), range.contains(number) else {
-            throw UsageFault(
+            throw UsageError(
                 reason: "--\(name) is a number from \(range.lowerBound) to \(range.upperBound), "
                     + "not \(text)")
         }
@@ -92,4 +92,4 @@ enum HoldfastSimulate {
 }
 
 /// Why a command line cannot be carried out.
-struct UsageFault: Error { let reason: String }
+struct UsageError: Error { let reason: String }

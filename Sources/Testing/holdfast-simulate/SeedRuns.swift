@@ -11,16 +11,16 @@ struct SeedRuns {
     private let inherited: [String]
     private let workers: WorkerProcesses
 
-    init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageFault) {
+    init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
         for name in ["every-step", "sample", "at"] where options.isGiven(name) {
-            throw UsageFault(reason: "--\(name) is for a --story")
+            throw UsageError(reason: "--\(name) is for a --story")
         }
         var settings = SimulationSettings()
         var inherited: [String] = []
         let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
         let count = try HoldfastSimulate.number(options, "seeds", in: 1...1_000_000) ?? 1
         if let nodes = try HoldfastSimulate.number(options, "nodes", in: 1...64) {
-            guard nodes != 2 else { throw UsageFault(reason: "two nodes make no cluster") }
+            guard nodes != 2 else { throw UsageError(reason: "two nodes make no cluster") }
             settings.nodeCount = Int(nodes)
             inherited += ["--nodes", String(nodes)]
         }

@@ -22,14 +22,14 @@ struct StoryRuns {
     private let isTraced: Bool
     private let workers: WorkerProcesses
 
-    init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageFault) {
+    init(_ options: ParsedOptions, _ workers: WorkerProcesses) throws(UsageError) {
         for name in ["nodes", "minutes"] where options.isGiven(name) {
-            throw UsageFault(reason: "--\(name) is not for a --story")
+            throw UsageError(reason: "--\(name) is not for a --story")
         }
         let name = options.value("story") ?? "all"
         let story = CrashStory(rawValue: name)
         guard story != nil || name == "all" else {
-            throw UsageFault(reason: "there is no story \(name)")
+            throw UsageError(reason: "there is no story \(name)")
         }
         self.stories = story.map { [$0] } ?? CrashStory.allCases
         let first = try HoldfastSimulate.number(options, "seed", in: 0...UInt64.max) ?? 1
@@ -40,24 +40,24 @@ struct StoryRuns {
         self.workers = workers
     }
 
-    private static func extent(_ options: ParsedOptions) throws(UsageFault) -> Extent {
+    private static func extent(_ options: ParsedOptions) throws(UsageError) -> Extent {
         let sample = try HoldfastSimulate.number(options, "sample", in: 1...1_000_000)
         let wishes = [sample != nil, options.flag("every-step"), options.isGiven("at")]
         guard wishes.count(where: { $0 }) <= 1 else {
-            throw UsageFault(reason: "--every-step, --sample and --at exclude each other")
+            throw UsageError(reason: "--every-step, --sample and --at exclude each other")
         }
         if let place = options.value("at") { return try Self.place(place) }
         if let sample { return .walks(sampleCount: Int(sample)) }
         return options.flag("every-step") ? .walks(sampleCount: nil) : .undisturbed
     }
 
-    private static func place(_ text: String) throws(UsageFault) -> Extent {
+    private static func place(_ text: String) throws(UsageError) -> Extent {
         let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
         let ends = parts.last?.split(separator: "-", maxSplits: 1).map { Int($0) } ?? []
         guard parts.count == 2,
             let scene = CrashPoint.Scene(name: parts[0], nodeCount: CrashRun.nodeCount),
             let first = ends.first ?? nil, let last = ends.last ?? nil, first > 0, first <= last
-        else { throw UsageFault(reason: "\(text) is no place such as n3-killed:117") }
+        else { throw UsageError(reason: "\(text) is no place such as n3-killed:117") }
         return .at(scene, first...last)
     }
 

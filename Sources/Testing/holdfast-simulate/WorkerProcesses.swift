@@ -36,9 +36,9 @@ struct WorkerProcesses: Sendable {
     private let program: String
     private let width: Int
 
-    init(_ environment: RealEnvironment, width: Int?) throws(UsageFault) {
+    init(_ environment: RealEnvironment, width: Int?) throws(UsageError) {
         guard let program = ProgramEnvironment.executablePath else {
-            throw UsageFault(reason: "the file of this program cannot be found")
+            throw UsageError(reason: "the file of this program cannot be found")
         }
         self.environment = environment
         self.program = program
@@ -72,7 +72,7 @@ struct WorkerProcesses: Sendable {
         let command = ChildCommand(
             program: self.program, arguments: arguments,
             output: .captured(limitBytes: Self.outputLimitBytes))
-        do throws(ProcessFault) {
+        do throws(ProcessError) {
             let child = try await self.environment.start(command)
             let status = await child.exitStatus(by: self.environment.now + Self.limit)
             if status == nil { child.send(.kill) }

@@ -2,15 +2,15 @@
 
 import {askEarly} from "./core/early-answers.js";
 import {queryText, queryToOpen} from "./core/queries.js";
-import {mayBeSignedIn, rememberedPerson} from "./core/remembered.js";
+import {mayBeSignedIn, rememberedUser} from "./core/remembered.js";
 import {currentRoute} from "./core/route.js";
 
 async function ask() {
-    const person = askEarly("/v1/me");
+    const user = askEarly("/v1/me");
     const [view = "files", ...names] = currentRoute();
     if (view !== "files") return;
     askEarly("/v1/changes");
-    const username = rememberedPerson()?.username ?? (await person).document.username;
+    const username = rememberedUser()?.username ?? (await user).document.username;
     const [drive = username] = names;
     if (drive === username) askEarly("/v1/files" + queryText(queryToOpen([drive, ...names.slice(1)].join("/"))));
 }

@@ -4,34 +4,34 @@ import {onReauthenticationRequired, sessionEvents} from "./core/api.js";
 import {button, element} from "./core/dom.js";
 import {forgetEarlyAnswers} from "./core/early-answers.js";
 import {reloadPage} from "./core/edges.js";
-import {forgetPerson, mayBeSignedIn, rememberedPerson} from "./core/remembered.js";
+import {forgetUser, mayBeSignedIn, rememberedUser} from "./core/remembered.js";
 import {currentRoute} from "./core/route.js";
-import {currentPerson, onPersonChanged} from "./core/session.js";
+import {currentUser, onUserChanged} from "./core/session.js";
 
 const root = element("div", {class: "root"});
 document.body.prepend(root);
 let shell = null;
-/** Uploads of somebody whose session has ended. They go on when the same person signs in here again. */
+/** Uploads of somebody whose session has ended. They go on when the same user signs in here again. */
 let suspended = null;
 
 async function start() {
     if (isInvitation()) return welcome();
-    const remembered = rememberedPerson();
-    const answer = remembered || mayBeSignedIn() ? currentPerson() : null;
+    const remembered = rememberedUser();
+    const answer = remembered || mayBeSignedIn() ? currentUser() : null;
     if (!remembered) {
-        const person = await answer;
-        return person ? enter(person) : askToSignIn();
+        const user = await answer;
+        return user ? enter(user) : askToSignIn();
     }
     // The page doesn't wait to hear that nothing has changed. Its views report what fails.
-    answer.then(person => { if (person) refresh(person, remembered); }, () => {});
+    answer.then(user => { if (user) refresh(user, remembered); }, () => {});
     await enter(remembered);
 }
 
 /** Shows what has changed since the browser was last here. */
-function refresh(person, remembered) {
-    const isSame = person.username === remembered.username && person.administrator === remembered.administrator
-        && person.drive.id === remembered.drive.id;
-    if (isSame) shell?.showUse(person.drive);
+function refresh(user, remembered) {
+    const isSame = user.username === remembered.username && user.administrator === remembered.administrator
+        && user.drive.id === remembered.drive.id;
+    if (isSame) shell?.showUse(user.drive);
     else reloadPage();
 }
 
@@ -46,11 +46,11 @@ async function welcome() {
     view.focus();
 }
 
-async function enter(person) {
+async function enter(user) {
     const {Shell} = await import("./views/shell.js");
-    const isSame = suspended?.username === person.username;
+    const isSame = suspended?.username === user.username;
     if (!isSame) suspended?.stop();
-    shell = new Shell(person, isSame ? suspended : null);
+    shell = new Shell(user, isSame ? suspended : null);
     suspended = null;
     root.replaceChildren(shell.element);
     shell.start();
@@ -58,10 +58,10 @@ async function enter(person) {
 
 async function askToSignIn() {
     leave();
-    forgetPerson();
+    forgetUser();
     forgetEarlyAnswers();
     const {SignInView} = await import("./views/sign-in.js");
-    const view = new SignInView(person => enter(person).catch(showFailure));
+    const view = new SignInView(user => enter(user).catch(showFailure));
     root.replaceChildren(view.element);
     view.focus();
 }
@@ -76,8 +76,8 @@ async function follow(username) {
     if (username === null && suspended) return;
     if (username === null && shell?.isUploading) return askToSignIn();
     if (username !== null && username === suspended?.username) {
-        const person = await currentPerson();
-        if (person && !shell) return enter(person);
+        const user = await currentUser();
+        if (user && !shell) return enter(user);
     }
     leave();
     suspended?.stop();
@@ -93,7 +93,7 @@ function showFailure(error) {
 
 sessionEvents.addEventListener("signed-out", () => { if (shell) askToSignIn().catch(showFailure); });
 onReauthenticationRequired(async () => (await import("./accounts/password.js")).confirmPassword());
-onPersonChanged(username => follow(username).catch(showFailure));
+onUserChanged(username => follow(username).catch(showFailure));
 // Invitations are not a part of what surrounds the other views.
 const startedWithInvitation = isInvitation();
 addEventListener("hashchange", () => {

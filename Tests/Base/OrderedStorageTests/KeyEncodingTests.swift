@@ -33,7 +33,7 @@ import Testing
             return writer.key
         }
 
-        init(decoding key: [UInt8]) throws(FormatFault) {
+        init(decoding key: [UInt8]) throws(FormatError) {
             var reader = KeyReader(key)
             self.name = try reader.readEscaped()
             self.sign = try reader.read()
@@ -97,7 +97,7 @@ import Testing
             [], [0x61], [0x61, 0x00], [0x61, 0x00, 0x02], [0x00, 0x00], [0x00, 0x01, 0x80],
         ] as [[UInt8]])
     func `a damaged key is a fault`(_ key: [UInt8]) {
-        #expect(throws: FormatFault.self) { try Tuple(decoding: key) }
+        #expect(throws: FormatError.self) { try Tuple(decoding: key) }
     }
 
     @Test func `no bytes make the reader trap, and what it accepts encodes to the same bytes`() {

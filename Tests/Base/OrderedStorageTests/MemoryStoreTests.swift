@@ -1,5 +1,5 @@
 import OrderedStorage
-import Support
+import StoreContract
 import Synchronization
 import Testing
 

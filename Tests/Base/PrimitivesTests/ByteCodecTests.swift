@@ -36,11 +36,11 @@ import Testing
         #expect(try reader.readBool() == false)
         #expect(try Array(reader.readBytes()) == [1, 2, 3])
         #expect(try reader.readString() == "naïve")
-        let optional = try reader.readOptional { reader throws(FormatFault) in
+        let optional = try reader.readOptional { reader throws(FormatError) in
             try reader.readString()
         }
         #expect(optional == "x")
-        let array = try reader.readArray { reader throws(FormatFault) in
+        let array = try reader.readArray { reader throws(FormatError) in
             try reader.read(UInt64.self)
         }
         #expect(array == [5, 6])
@@ -58,40 +58,40 @@ import Testing
         #expect(Hex.encode(writer.bytes) == "01efbeadde02")
     }
 
-    @Test func `each fault says what is wrong and where`() {
-        func fault(
-            _ bytes: [UInt8], _ read: (inout ByteReader) throws(FormatFault) -> Void
-        ) -> FormatFault? {
+    @Test func `each failure says what is wrong and where`() {
+        func failure(
+            _ bytes: [UInt8], _ read: (inout ByteReader) throws(FormatError) -> Void
+        ) -> FormatError? {
             var reader = ByteReader(bytes)
-            do throws(FormatFault) { try read(&reader) } catch { return error }
+            do throws(FormatError) { try read(&reader) } catch { return error }
             return nil
         }
         #expect(
-            fault([1, 2, 3, 4, 5]) { r throws(FormatFault) in
+            failure([1, 2, 3, 4, 5]) { r throws(FormatError) in
                 _ = try r.read(UInt32.self)
                 _ = try r.read(UInt16.self)
             } == .truncated(offset: 4))
         #expect(
-            fault([2]) { r throws(FormatFault) in _ = try r.readBool(field: "f") }
+            failure([2]) { r throws(FormatError) in _ = try r.readBool(field: "f") }
                 == .invalid(field: "f", offset: 0))
         #expect(
-            fault([9, 0, 0, 0, 1]) { r throws(FormatFault) in
+            failure([9, 0, 0, 0, 1]) { r throws(FormatError) in
                 _ = try r.readBytes(field: "b", limit: 8)
             } == .tooLarge(field: "b", size: 9, limit: 8))
         #expect(
-            fault([9, 0, 0, 0, 1]) { r throws(FormatFault) in _ = try r.readBytes() }
+            failure([9, 0, 0, 0, 1]) { r throws(FormatError) in _ = try r.readBytes() }
                 == .truncated(offset: 4))
         #expect(
-            fault([1, 0, 0, 0, 0xff]) { r throws(FormatFault) in
+            failure([1, 0, 0, 0, 0xff]) { r throws(FormatError) in
                 _ = try r.readString(field: "s")
             } == .invalid(field: "s", offset: 0))
         #expect(
-            fault([255, 255, 255, 255]) { r throws(FormatFault) in
-                _ = try r.readArray(field: "a") { e throws(FormatFault) in try e.read(UInt8.self) }
+            failure([255, 255, 255, 255]) { r throws(FormatError) in
+                _ = try r.readArray(field: "a") { e throws(FormatError) in try e.read(UInt8.self) }
             } == .tooLarge(field: "a", size: 4_294_967_295, limit: 0))
         #expect(
-            fault([1]) { r throws(FormatFault) in try r.finish() } == .trailing(count: 1))
-        #expect(fault([]) { r throws(FormatFault) in _ = try r.readRaw(-1) } != nil)
+            failure([1]) { r throws(FormatError) in try r.finish() } == .trailing(count: 1))
+        #expect(failure([]) { r throws(FormatError) in _ = try r.readRaw(-1) } != nil)
     }
 
     @Test func `a reader of random bytes faults or ends, and never traps`() {
@@ -102,7 +102,7 @@ import Testing
                 (0..<length).map { _ in
                     UInt8.random(in: 0...(seed % 2 == 0 ? 255 : 4), using: &generator)
                 })
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 while reader.remaining > 0 {
                     switch Int.random(in: 0..<6, using: &generator) {
                     case 0: _ = try reader.read(UInt32.self)
@@ -110,11 +110,11 @@ import Testing
                     case 2: _ = try reader.readBytes()
                     case 3: _ = try reader.readString()
                     case 4:
-                        _ = try reader.readArray { r throws(FormatFault) in
+                        _ = try reader.readArray { r throws(FormatError) in
                             try r.read(UInt8.self)
                         }
                     default:
-                        _ = try reader.readOptional { r throws(FormatFault) in
+                        _ = try reader.readOptional { r throws(FormatError) in
                             try r.read(UInt16.self)
                         }
                     }

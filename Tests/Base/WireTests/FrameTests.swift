@@ -87,8 +87,8 @@ import Wire
             damaged[bit / 8] ^= 1 << UInt8(bit % 8)
             var decoder = FrameDecoder()
             Self.fill(damaged, into: &decoder)
-            #expect(throws: FormatFault.self, "bit \(bit)") { try decoder.next() }
-            #expect(throws: FormatFault.self, "a fault is for ever") { try decoder.next() }
+            #expect(throws: FormatError.self, "bit \(bit)") { try decoder.next() }
+            #expect(throws: FormatError.self, "a fault is for ever") { try decoder.next() }
         }
     }
 
@@ -114,7 +114,7 @@ import Wire
                 try feed()
                 #expect(arrived == [Frame(kind: .requestPart, call: 5, payload: payload)])
             } else {
-                #expect(throws: FormatFault.invalid(field: "flags", offset: 4)) { try feed() }
+                #expect(throws: FormatError.invalid(field: "flags", offset: 4)) { try feed() }
             }
         }
     }
@@ -146,11 +146,11 @@ import Wire
 
         var unproven = FrameDecoder()
         Self.fill(header, into: &unproven)
-        #expect(throws: FormatFault.invalid(field: "flags", offset: 4)) { try unproven.next() }
+        #expect(throws: FormatError.invalid(field: "flags", offset: 4)) { try unproven.next() }
         var followed = FrameDecoder()
         followed.takesUncheckedPayloads = true
         Self.fill(header + [1], into: &followed)
-        #expect(throws: FormatFault.invalid(field: "flags", offset: 4)) { try followed.next() }
+        #expect(throws: FormatError.invalid(field: "flags", offset: 4)) { try followed.next() }
     }
 
     @Test func `a length over the limit is refused with a true checksum too`() {
@@ -166,7 +166,7 @@ import Wire
         var decoder = FrameDecoder()
         Self.fill(writer.bytes, into: &decoder)
         #expect(
-            throws: FormatFault.tooLarge(
+            throws: FormatError.tooLarge(
                 field: "length", size: FrameHeader.payloadLimitBytes + 1,
                 limit: FrameHeader.payloadLimitBytes)
         ) { try decoder.next() }
@@ -178,7 +178,7 @@ import Wire
         bytes[2] = 9
         var decoder = FrameDecoder()
         Self.fill(bytes, into: &decoder)
-        #expect(throws: FormatFault.unknownVersion(9)) { try decoder.next() }
+        #expect(throws: FormatError.unknownVersion(9)) { try decoder.next() }
     }
 
     @Test func `no stream of random or mutated bytes is more than a fault`() {
@@ -244,7 +244,7 @@ import Wire
     private static func feed(
         _ stream: [UInt8], in piece: () -> Int, to decoder: inout FrameDecoder,
         _ take: (Frame) -> Void
-    ) throws(FormatFault) {
+    ) throws(FormatError) {
         var position = 0
         while position < stream.count {
             let wanted = piece()

@@ -10,7 +10,7 @@ import Wire
             self.name = name
             self.number = number
         }
-        init(from reader: inout ByteReader) throws(FormatFault) {
+        init(from reader: inout ByteReader) throws(FormatError) {
             self.name = try reader.readString(limit: 10)
             self.number = try reader.read()
         }
@@ -27,7 +27,7 @@ import Wire
     }
 
     @Test func `bytes behind a message are a fault`() {
-        #expect(throws: FormatFault.trailing(count: 1)) {
+        #expect(throws: FormatError.trailing(count: 1)) {
             try Pair(decoding: Pair(name: "a", number: 1).encoded + [0])
         }
     }

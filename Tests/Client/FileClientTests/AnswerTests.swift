@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import FileClient
 import Primitives
 import Testing
@@ -38,12 +38,12 @@ import Testing
         "<!DOCTYPE a><a/>", "<a><!-- </a>", "text", "<a>&#99999999;</a>", "<a b='></a>",
     ])
     func `what is not well-formed is refused`(text: String) {
-        #expect(throws: XMLElement.Fault.self) { try self.parse(text) }
+        #expect(throws: XMLElement.Failure.self) { try self.parse(text) }
     }
 
     @Test func `depth is bounded`() {
         let text = String(repeating: "<a>", count: 100_000)
-        #expect(throws: XMLElement.Fault.tooDeep(limit: XMLElement.depthLimit)) {
+        #expect(throws: XMLElement.Failure.tooDeep(limit: XMLElement.depthLimit)) {
             try self.parse(text)
         }
     }
@@ -79,7 +79,7 @@ import Testing
                     if bytes.isEmpty { bytes = [0] }
                 }
                 if NodeStatus(json: bytes) != nil { parsed += 1 }
-                do throws(XMLElement.Fault) {
+                do throws(XMLElement.Failure) {
                     if ListingPage(try XMLElement.read(bytes)) == nil { parsed += 1 }
                 } catch {
                     // Refused, which is all that is asked of it.
@@ -103,9 +103,9 @@ import Testing
 
     @Test func `messages carry no control characters of others`() {
         let refusal = EdgeRefusal(status: 403, code: "AccessDenied", message: "no")
-        let fault = FileClientFault.refused(refusal, subject: "box/k")
+        let error = FileClientError.refused(refusal, subject: "box/k")
         #expect(
-            fault.description
+            error.description
                 == "box/k: AccessDenied: no (you have no right to it)")
     }
 }

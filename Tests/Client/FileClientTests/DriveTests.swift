@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import FileClient
 import Primitives
 import Testing

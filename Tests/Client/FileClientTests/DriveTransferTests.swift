@@ -39,7 +39,7 @@ import Testing
         world.run(configure: Self.configure) { client, environment in
             try await environment.write("/f", Self.content)
             let first = TransferProgress()
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.path("large"), progress: first)
             }
             #expect(first.counts.bytesDone == 0)
@@ -114,7 +114,7 @@ import Testing
             var executable: [String] = []
             for (name, bytes) in Self.files {
                 #expect(try await environment.read("/out/\(name)") == bytes)
-                let status = try await environment.blocking(.disk) { () throws(FileFault) in
+                let status = try await environment.blocking(.disk) { () throws(FileError) in
                     try environment.files.status("/out/\(name)")
                 }
                 if (status?.permissions ?? 0) & 0o100 != 0 { executable.append(name) }
@@ -128,11 +128,11 @@ import Testing
     @Test func `an archive that fills the disk leaves only whole files`() {
         let world = EdgeWorld(pageKeys: 3)
         for (name, bytes) in Self.files { world.store.set("ada", "box/\(name)", bytes) }
-        let disk = world.person.disk
+        let disk = world.user.disk
         disk.capacityBytes = UInt64(Self.files.values.map(\.count).reduce(0, +) / 2)
         world.run(configure: Self.configure) { client, environment in
             let progress = TransferProgress()
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.get(Self.path("box"), into: "/out", progress: progress) { _ in }
             }
             let paths = disk.filePaths

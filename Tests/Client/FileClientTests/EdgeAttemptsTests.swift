@@ -25,7 +25,7 @@ import Testing
         while case .again(0, let pause) = attempts.failed(
             .broken, at: self.start, jitter: 1023)
         { pauses.append(pause) }
-        #expect(pauses.count == EdgeAttempts.Limits().mostRounds - 1)
+        #expect(pauses.count == EdgeAttempts.Limits().maxRounds - 1)
         #expect(zip(pauses, pauses.dropFirst()).allSatisfy { $0 <= $1 })
         #expect(pauses[0] > .milliseconds(99) && pauses[0] <= .milliseconds(100))
         #expect(pauses.allSatisfy { $0 <= .seconds(2) })

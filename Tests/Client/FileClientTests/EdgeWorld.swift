@@ -8,13 +8,13 @@ import Synchronization
 import Telemetry
 import Testing
 
-/// Simulated machines: one edge each, and last the machine of a person.
+/// Simulated machines: one edge each, and last the machine of a user.
 struct EdgeWorld {
     let simulator: Simulator
     let store = FakeStore()
     let edges: [FakeEdge]
     let edgeNodes: [SimulatedNode]
-    let person: SimulatedNode
+    let user: SimulatedNode
     /// Edges and client speak through a channel in which each end is known.
     let isSecure: Bool
 
@@ -35,7 +35,7 @@ struct EdgeWorld {
                 store, number: $0, loop: nodes[$0].environment.loops[0], troubles: $1,
                 pageKeys: pageKeys)
         }
-        self.person = simulator.makeNode("person", host: "10.0.0.99")
+        self.user = simulator.makeNode("user", host: "10.0.0.99")
     }
 
     static let port: UInt16 = 8080
@@ -46,7 +46,7 @@ struct EdgeWorld {
         }
     }
 
-    /// Starts the edges and runs `work` on the person's machine to its end.
+    /// Starts the edges and runs `work` on the user's machine to its end.
     ///
     /// - Parameter configure: what the client is told besides.
     @discardableResult
@@ -62,12 +62,12 @@ struct EdgeWorld {
                 ? ClearChannelSecurity(identity: .anonymous, hostNames: [node.host]) : nil
             environment.simulatedLoops[0].spawn {
                 let server = HTTPServer(environment, security: security, responder: edge)
-                do throws(StreamFault) { _ = try await server.start(on: address) } catch {
+                do throws(StreamError) { _ = try await server.start(on: address) } catch {
                     Issue.record(error)
                 }
             }
         }
-        let environment = self.person.environment
+        let environment = self.user.environment
         let addresses = self.addresses
         let security = self.isSecure ? ClearChannelSecurity(identity: .anonymous) : nil
         self.simulator.spawn("work", on: environment.simulatedLoops[0]) {
@@ -94,7 +94,7 @@ struct EdgeWorld {
 extension Environment {
     func write(_ path: String, _ bytes: [UInt8]) async throws {
         let files = self.files
-        try await self.blocking(.disk) { () throws(FileFault) in
+        try await self.blocking(.disk) { () throws(FileError) in
             if let slash = path.lastIndex(of: "/") {
                 try files.makeDirectory(String(path[..<slash]))
             }
@@ -107,25 +107,25 @@ extension Environment {
 
     func read(_ path: String) async throws -> [UInt8] {
         let files = self.files
-        return try await self.blocking(.disk) { () throws(FileFault) in
+        return try await self.blocking(.disk) { () throws(FileError) in
             try files.contents(of: path, limit: 64 << 20)
         }
     }
 
     func names(_ path: String) async throws -> [String] {
         let files = self.files
-        return try await self.blocking(.disk) { () throws(FileFault) in try files.list(path) }
+        return try await self.blocking(.disk) { () throws(FileError) in try files.list(path) }
     }
 
     func isMissing(_ path: String) async throws -> Bool {
         let files = self.files
-        return try await self.blocking(.disk) { () throws(FileFault) in
+        return try await self.blocking(.disk) { () throws(FileError) in
             try files.kind(path) == nil
         }
     }
 
     private func blocking<Value: Sendable>(
-        _ lane: BlockingLane, _ work: @escaping @Sendable () throws(FileFault) -> Value
+        _ lane: BlockingLane, _ work: @escaping @Sendable () throws(FileError) -> Value
     ) async throws -> Value {
         try await self.blocking(lane, throwing: work)
     }

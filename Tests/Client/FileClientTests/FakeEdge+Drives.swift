@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import Primitives
@@ -20,7 +20,7 @@ extension FakeEdge {
 
     func answerFilesAPI(
         _ path: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let words = path.split(separator: "/").map(String.init)
         let rest = words.dropFirst().joined(separator: "/")
         switch (head.method, words.first ?? "") {
@@ -74,11 +74,11 @@ extension FakeEdge {
 
     private func answer(
         _ document: JSONValue, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         try await exchange.respond(OutgoingResponse(.ok), body: document.bytes)
     }
 
-    private func refuseFile(_ exchange: HTTPExchange) async throws(HTTPExchangeFault) {
+    private func refuseFile(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let problem: JSONValue = ["type": "https://x/no-such-file", "detail": "There is none"]
         try await exchange.respond(OutgoingResponse(.notFound), body: problem.bytes)
     }
@@ -105,7 +105,7 @@ extension FakeEdge {
 
     private func children(
         of folder: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let prefix = folder.isEmpty ? "" : folder + "/"
         let names = Set(
             self.keys(below: folder).map { key in
@@ -125,7 +125,7 @@ extension FakeEdge {
     // MARK: - Archives
 
     /// Reports files whose names end in `odd`, and does not store them.
-    private func unpack(_ exchange: HTTPExchange) async throws(HTTPExchangeFault) {
+    private func unpack(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         var rest = try await exchange.collectBody(limit: 1 << 28)[...]
         func take(_ count: Int) -> [UInt8] {
             defer { rest = rest.dropFirst(count + TarWriter.padding(after: UInt64(count)).count) }
@@ -135,7 +135,7 @@ extension FakeEdge {
         var files = 0
         var failures: [JSONValue] = []
         reading: while !rest.isEmpty {
-            do throws(TarReader.Fault) {
+            do throws(TarReader.Failure) {
                 switch try reader.read(header: take(TarWriter.blockBytes)) {
                 case .next: continue
                 case .readDetails(let count): try reader.read(details: take(count))
@@ -159,7 +159,7 @@ extension FakeEdge {
             ], exchange)
     }
 
-    private func pack(_ folder: String, _ exchange: HTTPExchange) async throws(HTTPExchangeFault) {
+    private func pack(_ folder: String, _ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let trouble = self.troubles.withLock { $0.isEmpty ? nil : $0.removeFirst() }
         let name = folder.split(separator: "/").last.map(String.init) ?? Self.drive
         var tar: [UInt8] = []
@@ -186,7 +186,7 @@ extension FakeEdge {
 
     // MARK: - Chunks
 
-    private func openUpload(_ exchange: HTTPExchange) async throws(HTTPExchangeFault) {
+    private func openUpload(_ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let body = try await exchange.collectBody(limit: 1 << 20)
         guard let document = JSONValue(body), let path = document["path"]?.text,
             case .array(let chunks)? = document["chunks"]
@@ -209,7 +209,7 @@ extension FakeEdge {
 
     private func putChunk(
         _ id: String, _ number: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let body = try await exchange.collectBody(limit: 1 << 28)
         let hash = Hex.encode(SHA256.hash(body))
         let number = Int(number) ?? 0

@@ -17,7 +17,7 @@ extension FakeEdge {
     /// True when the request was one of these, and is answered.
     func answerUpload(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) -> Bool {
+    ) async throws(HTTPExchangeError) -> Bool {
         let name = "\(bucket)/\(key)"
         let id = Self.parameter("uploadId", head)
         switch (head.method, id) {
@@ -26,7 +26,7 @@ extension FakeEdge {
                 state.uploadCount += 1
                 state.uploads["\(state.uploadCount)"] = FakeUpload(
                     name: name,
-                    partBytes: head.fields.text("x-amz-meta-holdfast-part-bytes") ?? "")
+                    partBytes: head.headers.text("x-amz-meta-holdfast-part-bytes") ?? "")
                 return state.uploadCount
             }
             try await self.answer(
@@ -53,17 +53,17 @@ extension FakeEdge {
 
     private func putPart(
         _ id: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let number = Int(Self.parameter("partNumber", head) ?? "") ?? 0
         let body: [UInt8]
-        if let range = head.fields.text("x-amz-copy-source-range") {
+        if let range = head.headers.text("x-amz-copy-source-range") {
             let ends = range.dropFirst(6).split(separator: "-").compactMap { Int($0) }
             body = Array(self.source(of: head)[ends[0]...ends[1]])
         } else {
             body = try await exchange.collectBody(limit: 1 << 28)
             let sha256 = SHA256.hash(body)
-            guard head.fields.text("x-amz-checksum-sha256") == Base64.encode(sha256),
-                head.fields.text("x-amz-content-sha256") == Hex.encode(sha256)
+            guard head.headers.text("x-amz-checksum-sha256") == Base64.encode(sha256),
+                head.headers.text("x-amz-content-sha256") == Hex.encode(sha256)
             else { return try await self.refuse(.badRequest, "BadDigest", exchange) }
         }
         let isRefused = self.store.state.withLock { state in
@@ -76,16 +76,16 @@ extension FakeEdge {
         }
         guard !isRefused else { return try await self.refuse(.forbidden, "AccessDenied", exchange) }
         let tag = Hex.encode(MD5.hash(body))
-        if head.fields.contains("x-amz-copy-source") {
+        if head.headers.contains("x-amz-copy-source") {
             return try await self.answer(
                 "<CopyPartResult><ETag>\"\(tag)\"</ETag></CopyPartResult>", exchange)
         }
-        var fields = FieldBlock()
-        if let etag = ETag(tag) { fields.add(etag: etag) }
-        try await exchange.respond(OutgoingResponse(.ok, fields: fields))
+        var headers = HeaderBlock()
+        if let etag = ETag(tag) { headers.add(etag: etag) }
+        try await exchange.respond(OutgoingResponse(.ok, headers: headers))
     }
 
-    private func listParts(_ id: String, _ exchange: HTTPExchange) async throws(HTTPExchangeFault) {
+    private func listParts(_ id: String, _ exchange: HTTPExchange) async throws(HTTPExchangeError) {
         let parts = self.store.state.withLock { $0.uploads[id]?.parts ?? [:] }
         let entries = parts.sorted { $0.key < $1.key }.map { number, body in
             "<Part><PartNumber>\(number)</PartNumber><Size>\(body.count)</Size>"
@@ -99,13 +99,13 @@ extension FakeEdge {
     private func complete(
         _ id: String, _ bucket: String, _ key: String, _ head: RequestHead,
         _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         _ = try await exchange.collectBody(limit: 1 << 20)
         guard let upload = self.store.state.withLock({ $0.uploads.removeValue(forKey: id) }) else {
             return try await self.refuse(.notFound, "NoSuchUpload", exchange)
         }
         let bodies = upload.parts.sorted { $0.key < $1.key }.map(\.value)
-        let stated = head.fields.text("x-amz-checksum-sha256")
+        let stated = head.headers.text("x-amz-checksum-sha256")
         let joined = PartsDigestText.of(bodies)
         guard stated == nil || stated == joined else {
             return try await self.refuse(.badRequest, "BadDigest", exchange)
@@ -121,9 +121,9 @@ extension FakeEdge {
     /// Copies a whole object.
     func copy(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let body = self.source(of: head)
-        let match = head.fields.text("x-amz-copy-source-if-match") ?? ""
+        let match = head.headers.text("x-amz-copy-source-if-match") ?? ""
         guard match.contains(Hex.encode(MD5.hash(body))) else {
             return try await self.refuse(.preconditionFailed, "PreconditionFailed", exchange)
         }
@@ -132,7 +132,7 @@ extension FakeEdge {
     }
 
     private func source(of head: RequestHead) -> [UInt8] {
-        let path = PercentCoding.decode(head.fields.first("x-amz-copy-source") ?? []) ?? []
+        let path = PercentCoding.decode(head.headers.first("x-amz-copy-source") ?? []) ?? []
         let parts = path.dropFirst().split(separator: UInt8(ascii: "/"), maxSplits: 1)
         return self.store.content(
             String(decoding: parts[0], as: UTF8.self), String(decoding: parts[1], as: UTF8.self))
@@ -141,7 +141,7 @@ extension FakeEdge {
 
     private func answer(
         _ text: String, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         try await exchange.respond(OutgoingResponse(.ok), body: Array(text.utf8))
     }
 

@@ -24,7 +24,7 @@ final class FakeStore: Sendable {
         var partLimit: Int?
         /// Bytes of objects that were sent to clients.
         var sentBytes = 0
-        var mostAtOnce = 0
+        var maxAtOnce = 0
         var atOnce = 0
     }
     let state = Mutex(State())
@@ -78,7 +78,7 @@ final class FakeEdge: HTTPResponder {
         self.store.state.withLock {
             $0.requests.append("\(self.number) \(request.head.method) \(target)")
             $0.atOnce += 1
-            $0.mostAtOnce = max($0.mostAtOnce, $0.atOnce)
+            $0.maxAtOnce = max($0.maxAtOnce, $0.atOnce)
         }
         do {
             try await self.loop.sleep(for: Self.thinkingTime)
@@ -90,7 +90,7 @@ final class FakeEdge: HTTPResponder {
     }
 
     private func answer(_ head: RequestHead, _ exchange: HTTPExchange)
-        async throws(HTTPExchangeFault)
+        async throws(HTTPExchangeError)
     {
         let path = PercentCoding.decode(head.path) ?? []
         let parts = path.dropFirst().split(
@@ -101,7 +101,7 @@ final class FakeEdge: HTTPResponder {
         if bucket == "f" { return try await self.link(head, path, exchange) }
         if key.isEmpty { return try await self.bucket(bucket, head, exchange) }
         if try await self.answerUpload(bucket, key, head, exchange) { return }
-        if head.fields.contains("x-amz-copy-source") {
+        if head.headers.contains("x-amz-copy-source") {
             return try await self.copy(bucket, key, head, exchange)
         }
         let trouble = self.troubles.withLock { troubles -> Trouble? in
@@ -109,9 +109,9 @@ final class FakeEdge: HTTPResponder {
             return !isData || troubles.isEmpty ? nil : troubles.removeFirst()
         }
         if case .status(let status, let retryAfter) = trouble {
-            var fields = FieldBlock()
-            if let retryAfter { fields.add("Retry-After", number: retryAfter) }
-            return try await exchange.respond(OutgoingResponse(status, fields: fields))
+            var headers = HeaderBlock()
+            if let retryAfter { headers.add("Retry-After", number: retryAfter) }
+            return try await exchange.respond(OutgoingResponse(status, headers: headers))
         }
         switch head.method {
         case .put: try await self.put(bucket, key, head, exchange, trouble)
@@ -127,9 +127,9 @@ final class FakeEdge: HTTPResponder {
     private func put(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange,
         _ trouble: Trouble?
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         var body = try await exchange.collectBody(limit: 1 << 28)
-        let stated = head.fields.text("x-amz-content-sha256") ?? ""
+        let stated = head.headers.text("x-amz-content-sha256") ?? ""
         self.store.state.withLock { $0.payloads.append(stated) }
         guard stated == "UNSIGNED-PAYLOAD" || stated == Hex.encode(SHA256.hash(body)) else {
             return try await self.refuse(.badRequest, "XAmzContentSHA256Mismatch", exchange)
@@ -146,33 +146,33 @@ final class FakeEdge: HTTPResponder {
         guard known else { return try await self.refuse(.notFound, "NoSuchBucket", exchange) }
         self.store.set(bucket, key, body)
         try await exchange.respond(
-            OutgoingResponse(.ok, fields: Self.fields(body, withChecksum: saysHash)))
+            OutgoingResponse(.ok, headers: Self.headers(body, withChecksum: saysHash)))
     }
 
     func get(
         _ bucket: String, _ key: String, _ head: RequestHead, _ exchange: HTTPExchange,
         _ trouble: Trouble?
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let known = self.store.state.withLock { $0.buckets[bucket] != nil }
         guard known else { return try await self.refuse(.notFound, "NoSuchBucket", exchange) }
         guard var body = self.store.content(bucket, key) else {
             return try await self.refuse(.notFound, "NoSuchKey", exchange)
         }
         let parts = self.store.state.withLock { $0.partsOf["\(bucket)/\(key)"] }
-        var fields = parts.map(Self.fields(ofParts:)) ?? Self.fields(body, withChecksum: true)
+        var headers = parts.map(Self.headers(ofParts:)) ?? Self.headers(body, withChecksum: true)
         var status = Status.ok
-        if let range = head.fields.text("range"), range.hasPrefix("bytes="),
+        if let range = head.headers.text("range"), range.hasPrefix("bytes="),
             let dash = range.firstIndex(of: "-"), let first = Int(range.dropFirst(6)[..<dash])
         {
             let last = Int(range[range.index(after: dash)...]) ?? body.count - 1
-            fields.add(.bytes(UInt64(first)..<UInt64(last + 1), size: UInt64(body.count)))
+            headers.add(.bytes(UInt64(first)..<UInt64(last + 1), size: UInt64(body.count)))
             body = Array(body[first...last])
             status = .partialContent
         }
         if head.method == .get { self.store.state.withLock { $0.sentBytes += body.count } }
         if case .corrupt = trouble { body[body.count / 2] ^= 1 }
         try exchange.start(
-            OutgoingResponse(status, fields: fields), length: UInt64(body.count))
+            OutgoingResponse(status, headers: headers), length: UInt64(body.count))
         if case .cutAfter(let count) = trouble {
             try await exchange.write(Array(body.prefix(count)))
             // Closing would let what is still in the client's buffers go.
@@ -183,44 +183,44 @@ final class FakeEdge: HTTPResponder {
         try exchange.finish()
     }
 
-    private static func fields(ofParts parts: (partBytes: String, checksum: String?)) -> FieldBlock
+    private static func headers(ofParts parts: (partBytes: String, checksum: String?)) -> HeaderBlock
     {
-        var fields = FieldBlock()
-        if let etag = ETag("0123-2") { fields.add(etag: etag) }
-        do throws(FieldFault) {
-            try fields.add("x-amz-meta-holdfast-part-bytes", parts.partBytes)
+        var headers = HeaderBlock()
+        if let etag = ETag("0123-2") { headers.add(etag: etag) }
+        do throws(HeaderError) {
+            try headers.add("x-amz-meta-holdfast-part-bytes", parts.partBytes)
             if let checksum = parts.checksum {
-                try fields.add("x-amz-checksum-sha256", checksum)
+                try headers.add("x-amz-checksum-sha256", checksum)
             }
         } catch {
             brokenInvariant("digits can stand in a field")
         }
-        return fields
+        return headers
     }
 
-    private static func fields(_ body: [UInt8], withChecksum: Bool) -> FieldBlock {
-        var fields = FieldBlock()
-        if let etag = ETag(Hex.encode(MD5.hash(body))) { fields.add(etag: etag) }
-        do throws(FieldFault) {
+    private static func headers(_ body: [UInt8], withChecksum: Bool) -> HeaderBlock {
+        var headers = HeaderBlock()
+        if let etag = ETag(Hex.encode(MD5.hash(body))) { headers.add(etag: etag) }
+        do throws(HeaderError) {
             if withChecksum {
-                try fields.add("x-holdfast-sha256", Hex.encode(SHA256.hash(body)))
+                try headers.add("x-holdfast-sha256", Hex.encode(SHA256.hash(body)))
             }
         } catch {
             brokenInvariant("digits can stand in a field")
         }
-        return fields
+        return headers
     }
 
     func refuse(
         _ status: Status, _ code: String, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let text = "<Error><Code>\(code)</Code><Message>Because &amp; so.</Message></Error>"
         try await exchange.respond(OutgoingResponse(status), body: Array(text.utf8))
     }
 
     private func link(
         _ head: RequestHead, _ path: [UInt8], _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let query = String(decoding: head.query ?? [], as: UTF8.self)
         let answer =
             #"{"path":"\#(String(decoding: path, as: UTF8.self))?asked=\#(query)","expires":"soon"}"#
@@ -229,7 +229,7 @@ final class FakeEdge: HTTPResponder {
 
     private func bucket(
         _ bucket: String, _ head: RequestHead, _ exchange: HTTPExchange
-    ) async throws(HTTPExchangeFault) {
+    ) async throws(HTTPExchangeError) {
         let isThere = self.store.state.withLock { $0.buckets[bucket] != nil }
         switch head.method {
         case .put:

@@ -11,7 +11,7 @@ import Testing
         let policy = LinkPolicy(
             id: LinkID(1), keyID: LinkKeyID(1), methods: [.read, .write],
             path: .prefix(Array("photos/a b/".utf8)), notBeforeSeconds: 1_893_400_060,
-            expirySeconds: 1_893_456_000, epochs: LinkEpochs(bucket: Epoch(0), maker: Epoch(0)),
+            expirySeconds: 1_893_456_000, epochs: LinkEpochs(bucket: Epoch(0), creator: Epoch(0)),
             network: IPNetwork("2001:db8::/32"), bodyLimitBytes: 7)
         let signer = LinkSigner { _ in [UInt8](repeating: 0, count: 64) }
         let link = try #require(signer.link(for: policy))

@@ -45,7 +45,7 @@ import Testing
             #expect(world.store.requests.contains { $0.hasPrefix("\(edge) PUT /box/large?part") })
             #expect(world.store.requests.contains { $0.hasPrefix("\(edge) GET /box/large") })
         }
-        #expect(world.store.state.withLock { $0.mostAtOnce } <= 2)
+        #expect(world.store.state.withLock { $0.maxAtOnce } <= 2)
     }
 
     @Test(arguments: [0, 100, Int(partBytes), 2 * Int(partBytes) + 7])
@@ -57,7 +57,7 @@ import Testing
         world.run(configure: Self.configure) { client, environment in
             let progress = TransferProgress()
             try await client.put(
-                readingFrom: { (count) async throws(FileClientFault) in
+                readingFrom: { (count) async throws(FileClientError) in
                     position.withLock { position in
                         let piece = content[position..<min(position + count, content.count)]
                         position = piece.endIndex
@@ -76,9 +76,9 @@ import Testing
         world.store.set("box", "other", [])
         let count = Mutex(0)
         world.run(configure: Self.configure) { client, environment in
-            await #expect(throws: FileClientFault.unreadableInput) {
+            await #expect(throws: FileClientError.unreadableInput) {
                 try await client.put(
-                    readingFrom: { (wanted) async throws(FileClientFault) in
+                    readingFrom: { (wanted) async throws(FileClientError) in
                         let number = count.withLock { count in
                             count += 1
                             return count
@@ -99,9 +99,9 @@ import Testing
         world.run(configure: Self.configure) { client, environment in
             let loop = environment.loops[0]
             loop.spawn {
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     try await client.put(
-                        readingFrom: { (wanted) async throws(FileClientFault) in
+                        readingFrom: { (wanted) async throws(FileClientError) in
                             let number = count.withLock { count in
                                 count += 1
                                 return count
@@ -120,7 +120,7 @@ import Testing
             }
             await client.abandonStreams()
             #expect(world.store.state.withLock { $0.uploads.isEmpty && $0.uploadCount == 1 })
-            world.person.crash()
+            world.user.crash()
         }
     }
 
@@ -131,7 +131,7 @@ import Testing
         world.run(configure: Self.configure) { client, environment in
             try await environment.write("/f", Self.content)
             let first = TransferProgress()
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.object, progress: first)
             }
             #expect(first.counts.bytesStanding == Self.partBytes)
@@ -156,7 +156,7 @@ import Testing
         let other = Array(Self.content.dropLast(10))
         world.run(configure: Self.configure) { client, environment in
             try await environment.write("/f", Self.content)
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.object)
             }
             try await environment.write("/f", other)
@@ -176,7 +176,7 @@ import Testing
         world.store.state.withLock { $0.partLimit = 1 }
         world.run(configure: Self.configure) { client, environment in
             try await environment.write("/f", Self.content)
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.object)
             }
             world.store.state.withLock { state in
@@ -202,7 +202,7 @@ import Testing
         ) { client, environment in
             try await environment.write("/f", Self.content)
             let progress = TransferProgress()
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: Self.object, progress: progress)
             }
             #expect(progress.counts == TransferProgress.Counts())
@@ -331,7 +331,7 @@ import Testing
                     to: RemotePath(bucket: "box", key: "m")),
                 removing: true, progress: TransferProgress()
             ) { Issue.record("\($0)") }
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.copy(
                     CopyPlan(
                         from: RemotePath(bucket: "box", key: "m"),
@@ -357,7 +357,7 @@ import Testing
             #expect(bytes == Self.content)
             let isTaken = try await client.objects.stream(Self.object) { _ in false }
             #expect(!isTaken)
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 _ = try await client.objects.stream(RemotePath(bucket: "box", key: "no")) { _ in
                     true
                 }

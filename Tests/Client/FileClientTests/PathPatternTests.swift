@@ -33,13 +33,13 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", PathPattern.Fault.empty), ("/", .empty), ("[a", .unfinished("[a")),
+        ("", PathPattern.Failure.empty), ("/", .empty), ("[a", .unfinished("[a")),
         ("{a", .unfinished("{a")), ("a\\", .unfinished("a\\")),
         ("{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}{a,b}", .tooManyAlternatives(limit: 64)),
         (String(repeating: "a", count: 1025), .tooLong(limitCharacters: 1024)),
     ])
-    func `a pattern that says nothing clear is refused`(text: String, fault: PathPattern.Fault) {
-        #expect(throws: fault) { try PathPattern(text) }
+    func `a pattern that says nothing clear is refused`(text: String, error: PathPattern.Failure) {
+        #expect(throws: error) { try PathPattern(text) }
     }
 
     @Test func `no pattern takes long`() throws {
@@ -77,7 +77,7 @@ import Testing
             let isMatch = try PathPattern("/" + stars).matches(path)
             #expect(isMatch == self.oracle(stars[...], path[...]), "\(stars) over \(path)")
             if isMatch { matches += 1 }
-            do throws(PathPattern.Fault) {
+            do throws(PathPattern.Failure) {
                 let wild = try PathPattern(text(Array("ab/*?[]{},!^-\\"), 12))
                 _ = wild.matches(path)
             } catch {

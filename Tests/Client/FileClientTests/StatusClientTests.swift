@@ -13,7 +13,7 @@ private struct FixedStatus: HTTPResponder {
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
         let isStatus = request.head.path.elementsEqual("/status".utf8)
-        do throws(HTTPExchangeFault) {
+        do throws(HTTPExchangeError) {
             try await exchange.respond(
                 OutgoingResponse(isStatus ? self.status : .notFound), body: Array(self.text.utf8))
         } catch {
@@ -38,14 +38,14 @@ private struct FixedStatus: HTTPResponder {
             guard let answer else { continue }
             let environment = node.environment
             environment.simulatedLoops[0].spawn {
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     _ = try await HTTPServer(environment, responder: answer).start(on: address)
                 } catch {
                     Issue.record(error)
                 }
             }
         }
-        let environment = simulator.makeNode("person", host: "10.0.0.99").environment
+        let environment = simulator.makeNode("user", host: "10.0.0.99").environment
         let silent = simulator.makeNode("silent", host: "10.0.0.50")
         addresses.append(SocketAddress(host: silent.host, port: 9100))
         silent.powerCut()
@@ -56,11 +56,11 @@ private struct FixedStatus: HTTPResponder {
             let nodes = await StatusClient(environment, loop: environment.loops[0]).ask(asked)
             #expect(nodes.map(\.address) == asked)
             var node: UInt32?
-            var faults: [NodeStatusFault] = []
+            var faults: [NodeStatusError] = []
             for answer in nodes.map(\.answer) {
                 switch answer {
                 case .success(let status): node = status.node
-                case .failure(let fault): faults.append(fault)
+                case .failure(let failure): faults.append(failure)
                 }
             }
             #expect(node == 7)

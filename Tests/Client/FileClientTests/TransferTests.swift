@@ -45,7 +45,7 @@ import Testing
                 RemotePath(bucket: "box"), into: "/out", progress: TransferProgress()
             ) { Issue.record("\($0)") }
         }
-        #expect(world.store.state.withLock { $0.mostAtOnce } == 4)
+        #expect(world.store.state.withLock { $0.maxAtOnce } == 4)
     }
 
     @Test func `a write goes to the next edge when one is dead or silent`() {
@@ -68,14 +68,14 @@ import Testing
         for node in world.edgeNodes { node.crash() }
         world.run { client, environment in
             try await environment.write("/f", [1, 2, 3])
-            let fault = await #expect(throws: FileClientFault.self) {
+            let error = await #expect(throws: FileClientError.self) {
                 try await client.put("/f", as: RemotePath(bucket: "box", key: "k"))
             }
-            guard case .noEdgeAnswered("/f", _, .unreachable, nil, let attempts) = fault else {
-                Issue.record("\(String(describing: fault))")
+            guard case .noEdgeAnswered("/f", _, .unreachable, nil, let attempts) = error else {
+                Issue.record("\(String(describing: error))")
                 return
             }
-            #expect(attempts == 2 * EdgeAttempts.Limits().mostRounds)
+            #expect(attempts == 2 * EdgeAttempts.Limits().maxRounds)
         }
     }
 
@@ -100,7 +100,7 @@ import Testing
             try await environment.write("/f", [1])
             let refusal = EdgeRefusal(
                 status: 404, code: "NoSuchBucket", message: "Because & so.")
-            await #expect(throws: FileClientFault.refused(refusal, subject: "/f")) {
+            await #expect(throws: FileClientError.refused(refusal, subject: "/f")) {
                 try await client.put("/f", as: RemotePath(bucket: "nobox", key: "k"))
             }
         }
@@ -113,9 +113,9 @@ import Testing
         let content = noise(9_000_000)
         world.run { client, environment in
             try await environment.write("/f", content)
-            var faults: [FileClientFault] = []
+            var faults: [FileClientError] = []
             for number in 0..<2 {
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     try await client.put("/f", as: RemotePath(bucket: "box", key: "k\(number)"))
                 } catch {
                     faults.append(error)
@@ -157,7 +157,7 @@ import Testing
                 try await put
                 Issue.record("half a file was stored")
             } catch {
-                #expect(error as? FileClientFault == .changedWhileSent(path: "/f"))
+                #expect(error as? FileClientError == .changedWhileSent(path: "/f"))
             }
         }
         #expect(world.store.keys("box") == ["k"])
@@ -168,7 +168,7 @@ import Testing
         world.store.set("box", "k", noise(30_000_000))
         world.run { client, environment in
             environment.loops[0].spawn {
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     try await client.get(
                         RemotePath(bucket: "box", key: "k"), as: "k", in: "/out")
                 } catch {
@@ -182,7 +182,7 @@ import Testing
             #expect(try await environment.names("/out").first?.hasSuffix(".part") == true)
             await client.removePartialFiles()
             #expect(try await environment.names("/out") == [])
-            world.person.crash()
+            world.user.crash()
         }
     }
 
@@ -195,9 +195,9 @@ import Testing
             for (sent, stored) in [
                 (SHA256.hash([1]), SHA256.hash([1, 0])), (MD5.hash([1]), MD5.hash([1, 0])),
             ] {
-                let fault = FileClientFault.storedDifferently(
+                let error = FileClientError.storedDifferently(
                     subject: "box/k", sent: Hex.encode(sent), stored: Hex.encode(stored))
-                await #expect(throws: fault) { try await client.put("/f", as: object) }
+                await #expect(throws: error) { try await client.put("/f", as: object) }
             }
         }
     }
@@ -273,7 +273,7 @@ import Testing
         world.store.set("box", "pq", [1])
         world.run { client, environment in
             let path = RemotePath(bucket: "box", key: "p")
-            await #expect(throws: FileClientFault.nothingThere(path)) {
+            await #expect(throws: FileClientError.nothingThere(path)) {
                 try await client.get(path, into: "/out", progress: TransferProgress()) { _ in }
             }
         }
@@ -335,7 +335,7 @@ import Testing
         world.run { client, environment in
             for key in ["p", "p/"] {
                 let folder = RemotePath(bucket: "box", key: key)
-                await #expect(throws: FileClientFault.isFolder(folder)) {
+                await #expect(throws: FileClientError.isFolder(folder)) {
                     try await client.objects.removeOne(folder)
                 }
             }
@@ -354,16 +354,16 @@ import Testing
         let told = Mutex<[EdgeTrouble]>([])
         world.run(configure: { $0.waits = { trouble in told.withLock { $0.append(trouble) } } }) {
             client, environment in
-            let fault = await #expect(throws: FileClientFault.self) {
+            let error = await #expect(throws: FileClientError.self) {
                 try await client.objects.put(bytes: [1], as: RemotePath(bucket: "box", key: "k"))
             }
-            guard case .noEdgeAnswered(_, let edge, .overloaded, .some, _) = fault else {
-                Issue.record("\(String(describing: fault))")
+            guard case .noEdgeAnswered(_, let edge, .overloaded, .some, _) = error else {
+                Issue.record("\(String(describing: error))")
                 return
             }
             #expect(edge.address.host == world.edgeNodes[0].host)
         }
-        #expect(told.withLock { $0.count } == EdgeAttempts.Limits().mostRounds - 1)
+        #expect(told.withLock { $0.count } == EdgeAttempts.Limits().maxRounds - 1)
         #expect(told.withLock { $0.allSatisfy { $0.failure == .overloaded(retryAfter: nil) } })
     }
 
@@ -374,7 +374,7 @@ import Testing
             try await environment.write("/b/same", [2])
             let refusal = UploadPlan.Refusal.sameKey(
                 "same", first: "/a/same", second: "/b/same")
-            await #expect(throws: FileClientFault.noUploadPlace(refusal)) {
+            await #expect(throws: FileClientError.noUploadPlace(refusal)) {
                 try await client.put(
                     ["/a", "/b"], to: RemotePath(bucket: "box"), progress: TransferProgress()
                 ) { _ in }
@@ -391,17 +391,17 @@ import Testing
             #expect(try await client.objects.bytes(of: object, limit: 100) == nil)
             try await client.objects.put(bytes: [1, 2, 3], as: object)
             #expect(try await client.objects.bytes(of: object, limit: 3) == [1, 2, 3])
-            let tooLarge = FileClientFault.answerTooLarge(subject: "box/new", limitBytes: 2)
+            let tooLarge = FileClientError.answerTooLarge(subject: "box/new", limitBytes: 2)
             await #expect(throws: tooLarge) {
                 try await client.objects.bytes(of: object, limit: 2)
             }
             world.edges[0].troubles.withLock { $0 = [.corrupt] }
             #expect(try await client.objects.bytes(of: object, limit: 3) == [1, 2, 3])
             world.edges[0].troubles.withLock { $0 = [.corrupt, .corrupt] }
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.objects.bytes(of: object, limit: 3)
             }
-            await #expect(throws: FileClientFault.self) {
+            await #expect(throws: FileClientError.self) {
                 try await client.objects.bytes(of: RemotePath(bucket: "nobox", key: "k"), limit: 9)
             }
         }

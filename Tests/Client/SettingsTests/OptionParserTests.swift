@@ -33,7 +33,7 @@ import Testing
     }
 
     @Test(arguments: [
-        (["--nosuch", "b"], OptionFault.unknown("--nosuch", nearest: nil)),
+        (["--nosuch", "b"], OptionError.unknown("--nosuch", nearest: nil)),
         (["--job", "1", "b"], .unknown("--job", nearest: "--jobs")),
         (["--quite", "b"], .unknown("--quite", nearest: "--quiet")),
         (["-q", "b"], .unknown("-q", nearest: nil)),
@@ -46,8 +46,8 @@ import Testing
         (["a", "b", "c"], .unexpectedOperand("c")),
         (["a", "--help", "b", "c"], .helpWanted), (["-h"], .helpWanted),
     ])
-    func `what is wrong is said`(words: [String], fault: OptionFault) {
-        #expect(throws: fault) { try self.parser.parse(words) }
+    func `what is wrong is said`(words: [String], error: OptionError) {
+        #expect(throws: error) { try self.parser.parse(words) }
     }
 
     @Test func `options that may come again keep the order of the words`() throws {
@@ -56,13 +56,13 @@ import Testing
         #expect(parsed.repeated.map(\.name) == ["in", "out", "in"])
         #expect(parsed.repeated.map(\.value) == ["a", "b", "--c"])
         #expect(parsed.isGiven("out"))
-        #expect(throws: OptionFault.missingValue("--in")) { try parser.parse(["--in"]) }
+        #expect(throws: OptionError.missingValue("--in")) { try parser.parse(["--in"]) }
     }
 
     @Test func `a message names the option`() {
         #expect(
-            OptionFault.unknown("--job", nearest: "--jobs").description
+            OptionError.unknown("--job", nearest: "--jobs").description
                 == "unknown option --job; did you mean --jobs?")
-        #expect(OptionFault.repeated("--jobs").description == "--jobs is given twice")
+        #expect(OptionError.repeated("--jobs").description == "--jobs is given twice")
     }
 }

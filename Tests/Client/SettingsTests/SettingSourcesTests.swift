@@ -19,18 +19,18 @@ import Testing
     }
 
     @Test(arguments: [
-        ("edges", SettingsFile.Fault.malformed(line: 1)), ("\nedges =", .malformed(line: 2)),
+        ("edges", SettingsFile.Failure.malformed(line: 1)), ("\nedges =", .malformed(line: 2)),
         ("= x", .malformed(line: 1)), ("jobs = 1\njobs = 1", .repeated("jobs", line: 2)),
         ("colour = red", .unknown("colour", line: 1)),
     ])
     func `a settings file that says nothing clear is refused`(
-        text: String, fault: SettingsFile.Fault
+        text: String, error: SettingsFile.Failure
     ) {
-        #expect(throws: fault) { try self.file(text) }
+        #expect(throws: error) { try self.file(text) }
     }
 
     @Test func `a file that is not text is refused`() {
-        #expect(throws: SettingsFile.Fault.notText) {
+        #expect(throws: SettingsFile.Failure.notText) {
             try SettingsFile([0xFF, 0xFE], path: "conf", known: [])
         }
     }
@@ -57,7 +57,7 @@ import Testing
     func `a number outside its bounds is an error`(text: String) throws {
         let parser = OptionParser(values: ["jobs"])
         let sources = SettingSources(options: try parser.parse(["--jobs=\(text)"]))
-        #expect(throws: SettingsFault.notANumber("--jobs", value: text, range: 1...64)) {
+        #expect(throws: SettingsError.notANumber("--jobs", value: text, range: 1...64)) {
             try sources.number("jobs", in: 1...64)
         }
     }
@@ -72,7 +72,7 @@ import Testing
             try SettingSources(options: bare, variables: variables).isOn("compression") == isOn)
         #expect(try SettingSources(options: bare).isOn("compression") == nil)
         #expect(
-            throws: SettingsFault.malformed("--compression", value: "yes", wanted: "on or off")
+            throws: SettingsError.malformed("--compression", value: "yes", wanted: "on or off")
         ) {
             let options = try OptionParser(values: ["compression"]).parse(["--compression=yes"])
             _ = try SettingSources(options: options).isOn("compression")
@@ -90,7 +90,7 @@ import Testing
     func `what is no span of time is an error`(text: String) throws {
         let parser = OptionParser(values: ["expires"])
         let sources = SettingSources(options: try parser.parse(["--expires=\(text)"]))
-        #expect(throws: SettingsFault.notASpan("--expires", value: text)) {
+        #expect(throws: SettingsError.notASpan("--expires", value: text)) {
             try sources.seconds("expires", in: 1...604_800)
         }
     }
@@ -176,10 +176,10 @@ import Testing
         ),
     ])
     func `what is missing or wrong is named`(variables: [String: String], message: String) {
-        let fault = #expect(throws: SettingsFault.self) {
+        let error = #expect(throws: SettingsError.self) {
             try self.settings(variables: variables)
         }
-        #expect(fault?.description == message)
+        #expect(error?.description == message)
     }
 }
 

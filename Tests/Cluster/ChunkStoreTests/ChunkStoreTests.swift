@@ -195,7 +195,7 @@ struct ChunkStoreTests {
     @Test func `a directory in use is refused to a second store, until the first is closed`() {
         let machine = StoreMachine()
         machine.run { store in
-            await #expect(throws: ChunkStoreFault.inUse(directory: "/chunks")) {
+            await #expect(throws: ChunkStoreError.inUse(directory: "/chunks")) {
                 _ = try await machine.open()
             }
             await store.close()

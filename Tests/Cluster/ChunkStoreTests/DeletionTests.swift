@@ -12,22 +12,22 @@ struct DeletionTests {
 
     @Test func `a deleted chunk is missing at once, after a restart and in a new index`() throws {
         let machine = StoreMachine()
-        let doomed = [Self.chunks[1], Self.chunks[4]]
+        let unreferenced = [Self.chunks[1], Self.chunks[4]]
         machine.run { store in
             for chunk in Self.chunks { #expect(await store.put(chunk) == .stored) }
-            try await store.delete(doomed.map(\.name) + [ChunkName(incarnation: 9, counter: 9)])
+            try await store.delete(unreferenced.map(\.name) + [ChunkName(incarnation: 9, counter: 9)])
             #expect(store.counters.chunksDeleted.value == 2)
-            await Self.check(store, without: doomed)
-            try await store.delete(doomed.map(\.name))
+            await Self.check(store, without: unreferenced)
+            try await store.delete(unreferenced.map(\.name))
             #expect(store.counters.chunksDeleted.value == 2, "nothing is left to delete")
             let rotten = await store.check(Self.chunks[1].name)
             #expect(rotten == .missing)
         }
-        machine.run { await Self.check($0, without: doomed) }
+        machine.run { await Self.check($0, without: unreferenced) }
         try machine.loseIndex()
         machine.run { store in
             #expect(store.counters.indexRebuilds.value == 1)
-            await Self.check(store, without: doomed)
+            await Self.check(store, without: unreferenced)
         }
     }
 

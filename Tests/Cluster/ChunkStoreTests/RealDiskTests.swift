@@ -57,7 +57,7 @@ struct RealDiskTests {
                 #expect(answers.allSatisfy { $0 == .stored })
                 for chunk in chunks { #expect(await store.holds(chunk)) }
                 #expect(await store.status().chunks == 20)
-                await #expect(throws: ChunkStoreFault.inUse(directory: directory)) {
+                await #expect(throws: ChunkStoreError.inUse(directory: directory)) {
                     _ = try await self.open(directory, in: environment, RocksStoreFactory())
                 }
                 await store.close()

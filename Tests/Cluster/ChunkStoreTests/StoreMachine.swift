@@ -26,7 +26,7 @@ struct StoreMachine: Sendable {
     var files: any FileSystem { self.node.environment.files }
 
     /// Opens the store in the machine's process, starting one where none runs.
-    func open() async throws(ChunkStoreFault) -> ChunkStore {
+    func open() async throws(ChunkStoreError) -> ChunkStore {
         let environment = self.node.environment
         return try await ChunkStore.open(
             self.settings, in: environment, loop: environment.simulatedLoops[0],

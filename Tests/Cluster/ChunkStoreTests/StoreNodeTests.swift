@@ -10,9 +10,9 @@ import Wire
 struct StoreNodeTests {
     private let peer = NodeID(2)
 
-    private func head(_ answer: PeerAnswer) throws(FormatFault) -> [UInt8] {
+    private func head(_ answer: PeerAnswer) throws(FormatError) -> [UInt8] {
         guard case .response(let response) = answer else {
-            throw FormatFault.invalid(field: "answer", offset: 0)
+            throw FormatError.invalid(field: "answer", offset: 0)
         }
         return response.head
     }

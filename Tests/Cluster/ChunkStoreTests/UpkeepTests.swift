@@ -11,7 +11,7 @@ struct UpkeepTests {
     /// What was asked for, and what was answered.
     private struct Model: Sendable {
         let stored = Notes<TestChunk>()
-        let doomed = Notes<TestChunk>()
+        let unreferenced = Notes<TestChunk>()
         let deleted = Notes<TestChunk>()
     }
 
@@ -49,7 +49,7 @@ struct UpkeepTests {
     private static func delete(
         _ chunks: ArraySlice<TestChunk>, _ store: ChunkStore, _ model: Model
     ) async throws {
-        for chunk in chunks { model.doomed.add(chunk) }
+        for chunk in chunks { model.unreferenced.add(chunk) }
         try await store.delete(chunks.map(\.name))
         for chunk in chunks { model.deleted.add(chunk) }
     }
@@ -117,11 +117,11 @@ struct UpkeepTests {
                 await Self.check(store, model, "after \(count) operations")
                 // The work goes on, and ends as it would have.
                 for chunk in Self.chunks
-                where !model.doomed.all.contains(where: {
+                where !model.unreferenced.all.contains(where: {
                     $0.name == chunk.name
                 }) { #expect(await store.put(chunk) == .stored) }
-                try await store.delete(model.doomed.all.map(\.name))
-                for chunk in model.doomed.all { model.deleted.add(chunk) }
+                try await store.delete(model.unreferenced.all.map(\.name))
+                for chunk in model.unreferenced.all { model.deleted.add(chunk) }
                 await store.upkeepFinished()
                 await Self.check(store, model, "went on after \(count) operations")
             }
@@ -143,7 +143,7 @@ struct UpkeepTests {
     /// under way may be either, but never something else.
     private static func check(_ store: ChunkStore, _ model: Model, _ comment: String) async {
         let stored = Set(model.stored.all.map(\.name))
-        let doomed = Set(model.doomed.all.map(\.name))
+        let unreferenced = Set(model.unreferenced.all.map(\.name))
         let deleted = Set(model.deleted.all.map(\.name))
         var found: UInt64 = 0
         for chunk in Self.chunks {
@@ -151,7 +151,7 @@ struct UpkeepTests {
             if answer != .missing { found += 1 }
             if deleted.contains(chunk.name) {
                 #expect(answer == .missing, "\(comment): \(chunk.name) is back")
-            } else if stored.contains(chunk.name), !doomed.contains(chunk.name) {
+            } else if stored.contains(chunk.name), !unreferenced.contains(chunk.name) {
                 let isSame = answer == chunk.found() && bytes == chunk.sealed
                 #expect(isSame, "\(comment): \(chunk.name) is lost")
             }
@@ -170,9 +170,9 @@ extension UpkeepTests {
             // Live, beside much that is not: the first to be emptied, and slow.
             for number in 1...4 { _ = await store.put(TestChunk(UInt64(number), plainBytes: 4000)) }
             // Fills a segment of its own together with another.
-            let doomed = TestChunk(10, plainBytes: 7000)
+            let unreferenced = TestChunk(10, plainBytes: 7000)
             _ = await store.put(TestChunk(11, plainBytes: 12_000))
-            _ = await store.put(doomed)
+            _ = await store.put(unreferenced)
             _ = await store.put(TestChunk(12, plainBytes: 20_000))
             try await store.delete((1...3).map { TestChunk($0).name })
             while store.counters.bytesGivenBack.value == 0 {
@@ -182,7 +182,7 @@ extension UpkeepTests {
             events.add(.deleting)
             // Fills the segment that the live chunk was copied to, so that the tombstone begins one.
             _ = await store.put(TestChunk(14, plainBytes: 20_000))
-            try await store.delete([doomed.name])
+            try await store.delete([unreferenced.name])
             events.add(.deleted(segmentsEmptied: store.counters.segmentsEmptied.value))
             _ = await store.put(TestChunk(13, plainBytes: 22_000))
             for _ in 0..<2000 where store.counters.segmentsEmptied.value < 2 {

@@ -116,15 +116,15 @@ struct VerificationTests {
         machine.run { store in
             let files = machine.files
             let factory = SimulatedStoreFactory(machine.node)
-            await #expect(throws: StoreVerification.Fault.inUse(directory: "/chunks")) {
+            await #expect(throws: StoreVerification.Failure.inUse(directory: "/chunks")) {
                 try await machine.node.environment.blocking(.disk) {
-                    () throws(StoreVerification.Fault) in
+                    () throws(StoreVerification.Failure) in
                     _ = try StoreVerification.run("/chunks", files, openIndex: factory.open)
                 }
             }
-            await #expect(throws: StoreVerification.Fault.notAStore(directory: "/other")) {
+            await #expect(throws: StoreVerification.Failure.notAStore(directory: "/other")) {
                 try await machine.node.environment.blocking(.disk) {
-                    () throws(StoreVerification.Fault) in
+                    () throws(StoreVerification.Failure) in
                     _ = try StoreVerification.run("/other", files, openIndex: factory.open)
                 }
             }

@@ -124,7 +124,7 @@ struct ClockFollowerTests {
         #expect(answer.encoded == [1, 4, 3, 2, 1, 0, 0, 0, 0])
         #expect(try ClockAnswer(decoding: answer.encoded) == answer)
         for length in 0..<answer.encoded.count {
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try ClockAnswer(decoding: Array(answer.encoded.prefix(length)))
             }
         }
@@ -176,7 +176,7 @@ private final class PlayedVoters: Peers {
 
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
-    ) async throws(CallFault) -> PeerResponse {
+    ) async throws(CallError) -> PeerResponse {
         let conduct = self.state.withLock { state in
             state.asked.append(node)
             return state.conduct[node] ?? .ahead(0)
@@ -204,7 +204,7 @@ private final class PlayedVoters: Peers {
         return PeerResponse(head: ClockAnswer(wall: wall).encoded)
     }
 
-    private func pass(_ span: Duration) async throws(CallFault) {
+    private func pass(_ span: Duration) async throws(CallError) {
         do { try await self.environment.loops[0].sleep(for: span) } catch {
             throw .cancelled(mayHaveRun: true)
         }

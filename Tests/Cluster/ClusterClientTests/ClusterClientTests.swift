@@ -13,7 +13,7 @@ import Wire
 
 @Suite struct ClusterClientTests {
     private static let data = GroupID(1)
-    private static let lost = CallFault.connectionLost(mayHaveRun: true)
+    private static let lost = CallError.connectionLost(mayHaveRun: true)
 
     private func isCreate(_ operation: CatalogOperation) -> Bool {
         operation.command is CreateBucket
@@ -47,7 +47,7 @@ import Wire
     @Test func `a start waits for a cluster that begins later`() throws {
         let world = try PlayedWorld(bootstrapped: false)
         world.simulator.spawn("start", on: world.loop) { [client = world.client] in
-            do throws(ClusterFault) { try await client.start() } catch {
+            do throws(ClusterError) { try await client.start() } catch {
                 Issue.record("it tries until it has them: \(error)")
             }
         }
@@ -68,16 +68,16 @@ import Wire
 
     @Test func `a start that is cancelled ends`() throws {
         let world = try PlayedWorld(bootstrapped: false)
-        let fault = Mutex<ClusterFault?>(nil)
+        let failure = Mutex<ClusterError?>(nil)
         let task = world.simulator.spawn("start", on: world.loop) { [client = world.client] in
-            do throws(ClusterFault) { try await client.start() } catch {
-                fault.withLock { $0 = error }
+            do throws(ClusterError) { try await client.start() } catch {
+                failure.withLock { $0 = error }
             }
         }
         _ = world.simulator.run(for: .seconds(2))
         task.cancel()
         #expect(world.simulator.run(for: .seconds(1)).ending == .finished)
-        #expect(fault.withLock { $0 } == .unavailable("stopped while starting"))
+        #expect(failure.withLock { $0 } == .unavailable("stopped while starting"))
     }
 
     @Test func `a hint of the leader is followed at once`() throws {
@@ -125,16 +125,16 @@ import Wire
     // MARK: What is told at the deadline
 
     @Test(arguments: [
-        CallFault.unreachable(NodeID(1)), .overloaded, .shuttingDown,
+        CallError.unreachable(NodeID(1)), .overloaded, .shuttingDown,
         .deadlineExceeded(mayHaveRun: false), .connectionLost(mayHaveRun: false),
         .refused(code: 0x0001, message: "no such role"),
         .refused(code: MetaCallRefusal.unknownKind, message: "unknown"),
     ])
-    func `a command that certainly did not run is unavailable`(fault: CallFault) throws {
+    func `a command that certainly did not run is unavailable`(error: CallError) throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
-        world.cluster.bend(Self.data, Array(repeating: .fails(fault), count: 1_000))
+        world.cluster.bend(Self.data, Array(repeating: .fails(error), count: 1_000))
         let (result, took) = try world.createBucket(within: .seconds(3))
         #expect(result == .failure(.unavailable("no answer before the deadline")))
         #expect(took <= .seconds(3))
@@ -142,19 +142,19 @@ import Wire
     }
 
     @Test(arguments: [
-        CallFault.deadlineExceeded(mayHaveRun: true), .connectionLost(mayHaveRun: true),
+        CallError.deadlineExceeded(mayHaveRun: true), .connectionLost(mayHaveRun: true),
         .malformed(.truncated(offset: 0)),
         .refused(code: MetaCallRefusal.outcomeUnknown, message: "gave up"),
     ])
     func `a command that may have run is unknown, however certain the last attempt was`(
-        fault: CallFault
+        error: CallError
     ) throws {
         let world = try PlayedWorld()
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         let certain = PlayedCluster.Fate.fails(.unreachable(NodeID(1)))
         world.cluster.bend(
-            Self.data, [certain, .fails(fault)] + Array(repeating: certain, count: 1_000))
+            Self.data, [certain, .fails(error)] + Array(repeating: certain, count: 1_000))
         let (result, took) = try world.createBucket(within: .seconds(3))
         #expect(result == .failure(.outcomeUnknown("no answer before the deadline")))
         #expect(took <= .seconds(3))
@@ -221,7 +221,7 @@ import Wire
         try world.start()
         #expect(try world.createBucket("warm").value == .success(.bucketCreated))
         world.cluster.bend(Self.data, [.isSilent])
-        let outcome = Mutex<Result<CommandResult, ClusterFault>?>(nil)
+        let outcome = Mutex<Result<CommandResult, ClusterError>?>(nil)
         let operation = try PlayedWorld.create("photos")
         let task = world.simulator.spawn("test", on: world.loop) {
             [client = world.client, environment = world.environment] in
@@ -243,7 +243,7 @@ import Wire
         try world.start()
         let operations = try (0..<20).map { try PlayedWorld.create("bucket-\($0)") }
         let results = try world.run { [environment = world.environment] client, _ in
-            await withTaskGroup(of: Result<CommandResult, ClusterFault>.self) { group in
+            await withTaskGroup(of: Result<CommandResult, ClusterError>.self) { group in
                 for operation in operations {
                     group.addTask {
                         await client.tried(operation, deadline: environment.now + .seconds(5))
@@ -308,7 +308,7 @@ import Wire
         try world.start()
         let operations = try (0..<60).map { try PlayedWorld.create("bucket-\($0)") }
         let results = try world.run { [environment = world.environment] client, cluster in
-            await withTaskGroup(of: Result<CommandResult, ClusterFault>.self) { group in
+            await withTaskGroup(of: Result<CommandResult, ClusterError>.self) { group in
                 for (number, operation) in operations.enumerated() {
                     if number % 15 == 14 { cluster.pass(.seconds(4_000)) }
                     if number % 7 == 3 { cluster.bend(Self.data, [.failsAfterRunning(Self.lost)]) }
@@ -354,7 +354,7 @@ import Wire
         world.cluster.moveSlots()
         let name = try #require(BucketName("photos"))
         let isAbsent = try world.run { [environment = world.environment] client, _ in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await client.bucketWithKey(
                     name, deadline: environment.now + .seconds(2)) == nil
             } catch { return false }
@@ -394,7 +394,7 @@ import Wire
     }
 }
 
-extension Result<CommandResult, ClusterFault> {
+extension Result<CommandResult, ClusterError> {
     /// The group gave a result.
     fileprivate var isDecided: Bool {
         if case .success = self { true } else { false }

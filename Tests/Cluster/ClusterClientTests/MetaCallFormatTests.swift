@@ -40,7 +40,7 @@ import Wire
     private static let keyText = "20000000" + String(repeating: "ab", count: 32)
     private static let policy = LinkPolicy(
         id: LinkID(1), keyID: LinkKeyID(2), methods: .read, path: .exact(Array("photos/a".utf8)),
-        notBeforeSeconds: 3, expirySeconds: 4, epochs: LinkEpochs(bucket: Epoch(5), maker: Epoch(6))
+        notBeforeSeconds: 3, expirySeconds: 4, epochs: LinkEpochs(bucket: Epoch(5), creator: Epoch(6))
     )
 
     private static func unwrap<Value>(_ value: Value?) -> Value {
@@ -158,11 +158,11 @@ import Wire
     @Test(arguments: Self.samples)
     func `a message that is cut short or goes on is refused`(sample: Sample) {
         for length in 0..<sample.bytes.count {
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try sample.read(Array(sample.bytes.prefix(length)))
             }
         }
-        #expect(throws: FormatFault.trailing(count: 1)) { try sample.read(sample.bytes + [0]) }
+        #expect(throws: FormatError.trailing(count: 1)) { try sample.read(sample.bytes + [0]) }
     }
 
     @Test(arguments: Self.samples)
@@ -183,24 +183,24 @@ import Wire
             do {
                 let again = try sample.read(bytes)
                 #expect(try sample.read(again) == again)
-            } catch { #expect(error is FormatFault) }
+            } catch { #expect(error is FormatError) }
         }
     }
 
     @Test func `a version of the future is refused`() {
         for sample in Self.samples
         where sample.name.hasSuffix("request") || sample.name == "propose" {
-            #expect(throws: FormatFault.unknownVersion(2)) {
+            #expect(throws: FormatError.unknownVersion(2)) {
                 try sample.read([2] + sample.bytes.dropFirst())
             }
         }
     }
 
     @Test func `more commands than a proposal holds are refused`() {
-        let most = ProposeRequest.mostCommands
+        let most = ProposeRequest.maxCommands
         let request = ProposeRequest(
             group: GroupID(1), commands: Array(repeating: [], count: most + 1))
-        #expect(throws: FormatFault.tooLarge(field: "commands", size: most + 1, limit: most)) {
+        #expect(throws: FormatError.tooLarge(field: "commands", size: most + 1, limit: most)) {
             try ProposeRequest(decoding: request.encoded)
         }
     }
@@ -211,7 +211,7 @@ import Wire
             writer.write(UInt8(1))
             Self.root.encode(into: &writer)
             writer.writeBytes([UInt8](repeating: 1, count: count))
-            #expect(throws: FormatFault.self) { try SigningKeyAnswer(decoding: writer.bytes) }
+            #expect(throws: FormatError.self) { try SigningKeyAnswer(decoding: writer.bytes) }
         }
     }
 

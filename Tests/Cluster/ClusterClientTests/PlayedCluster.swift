@@ -17,9 +17,9 @@ final class PlayedCluster: Peers {
     enum Fate: Sendable {
         case normal
         /// It fails, and nothing has run.
-        case fails(CallFault)
+        case fails(CallError)
         /// It runs, and then its answer is lost.
-        case failsAfterRunning(CallFault)
+        case failsAfterRunning(CallError)
         case answers(GroupRefusal)
         case answersBytes([UInt8])
         /// Nobody answers until the deadline.
@@ -164,7 +164,7 @@ final class PlayedCluster: Peers {
 
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
-    ) async throws(CallFault) -> PeerResponse {
+    ) async throws(CallError) -> PeerResponse {
         let (group, command) = Self.read(request)
         let fate = self.state.withLock { state -> Fate in
             state.calls.append(Call(node: node, group: group, command: command))
@@ -176,10 +176,10 @@ final class PlayedCluster: Peers {
         }
         switch fate {
         case .normal: return self.answer(request, at: node)
-        case .fails(let fault): throw fault
-        case .failsAfterRunning(let fault):
+        case .fails(let error): throw error
+        case .failsAfterRunning(let error):
             _ = self.answer(request, at: node)
-            throw fault
+            throw error
         case .answers(let refusal):
             return PeerResponse(
                 head: request.kind == MetaCallKind.propose
@@ -196,7 +196,7 @@ final class PlayedCluster: Peers {
     }
 
     private static func read(_ request: PeerRequest) -> (GroupID?, CatalogCommand?) {
-        do throws(FormatFault) {
+        do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
                 let propose = try ProposeRequest(decoding: request.head)
@@ -257,7 +257,7 @@ final class PlayedCluster: Peers {
 }
 
 extension CatalogCommand {
-    static func decode(_ bytes: [UInt8]) throws(FormatFault) -> CatalogCommand {
+    static func decode(_ bytes: [UInt8]) throws(FormatError) -> CatalogCommand {
         try CatalogCommand(decoding: bytes)
     }
 }
@@ -306,19 +306,19 @@ final class PlayedWorld {
 
     /// Lets the client start, and forgets the calls that took.
     func start() throws {
-        let fault = try self.run { client, _ -> ClusterFault? in
-            do throws(ClusterFault) {
+        let failure = try self.run { client, _ -> ClusterError? in
+            do throws(ClusterError) {
                 try await client.start()
                 return nil
             } catch { return error }
         }.value
-        #expect(fault == nil)
+        #expect(failure == nil)
         self.cluster.state.withLock { $0.calls = [] }
     }
 
     func createBucket(
         _ name: String = "photos", within span: Duration = .seconds(5)
-    ) throws -> (value: Result<CommandResult, ClusterFault>, took: Duration) {
+    ) throws -> (value: Result<CommandResult, ClusterError>, took: Duration) {
         let operation = try Self.create(name)
         let environment = self.environment
         return try self.run { client, _ in
@@ -337,8 +337,8 @@ final class PlayedWorld {
 extension ClusterClient {
     func tried(
         _ operation: CatalogOperation, deadline: Instant
-    ) async -> Result<CommandResult, ClusterFault> {
-        do throws(ClusterFault) {
+    ) async -> Result<CommandResult, ClusterError> {
+        do throws(ClusterError) {
             return .success(try await self.submit(operation, deadline: deadline))
         } catch { return .failure(error) }
     }

@@ -53,7 +53,7 @@ struct ClockStoryTests {
         let create = CreateBucket(
             name: name, owner: try #require(OwnerID("root")), wrappedKey: [1])
         let result = try await world.ask(machine) { process -> CommandResult? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.submit(
                     .createBucket(create), deadline: process.environment.now + .seconds(15))
             } catch {

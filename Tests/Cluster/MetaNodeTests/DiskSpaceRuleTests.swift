@@ -97,7 +97,7 @@ import Testing
             disk.markBytes - DiskSpaceRule(disk, holdsBallast: true).floorBytes
             + disk.ballastBytes
         // Once in the log and once in the state.
-        let rows = 2 * CatalogLimits.slotMoves * (moves.gapBytes + moves.mostPieceBytes)
+        let rows = 2 * CatalogLimits.slotMoves * (moves.gapBytes + moves.maxPieceBytes)
         #expect(UInt64(rows) < kept)
     }
 }

@@ -26,7 +26,7 @@ struct DivergenceStoryTests {
         let create = CreateBucket(
             name: try Self.name(number), owner: try #require(OwnerID("root")), wrappedKey: [1])
         return try await world.ask(machine) { process -> CommandResult? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.submit(
                     .createBucket(create), deadline: process.environment.now + .seconds(15))
             } catch {
@@ -101,7 +101,7 @@ struct DivergenceStoryTests {
             #expect(try await Self.create(2, in: world, through: wrong) == .bucketCreated)
             let name = try Self.name(1)
             let answer = try await world.ask(wrong) { process -> CatalogAnswer? in
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     return try await process.client.query(
                         .bucket(name), freshness: .local,
                         deadline: process.environment.now + .seconds(15))

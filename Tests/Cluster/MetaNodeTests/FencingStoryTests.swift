@@ -25,7 +25,7 @@ struct FencingStoryTests {
             let create = CreateBucket(
                 name: name, owner: owner, wrappedKey: [UInt8](repeating: 5, count: 1000))
             let result = try await world.ask(machine) { process -> CommandResult? in
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     return try await process.client.submit(
                         .createBucket(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }
@@ -82,7 +82,7 @@ struct FencingStoryTests {
             let heard = try await world.ask(wrong) { process -> [Bool] in
                 let meta = process.meta
                 func follow() async -> FollowAnswer? {
-                    do throws(CallFault) {
+                    do throws(CallError) {
                         return try await process.client.follow(
                             Self.group, after: .zero, at: own,
                             deadline: process.environment.now + .seconds(5))

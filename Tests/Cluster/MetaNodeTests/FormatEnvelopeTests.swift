@@ -102,11 +102,11 @@ import Wire
         }
         #expect(refused > 2_500)
         for length in 0..<sound.count {
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try RaftEnvelope(decoding: Array(sound.prefix(length)))
             }
         }
-        #expect(throws: FormatFault.unknownVersion(2)) {
+        #expect(throws: FormatError.unknownVersion(2)) {
             try RaftEnvelope(decoding: [2] + sound.dropFirst())
         }
     }
@@ -117,12 +117,12 @@ import Wire
         writer.write(DiskSpace.low.rawValue)
         writer.write(false)
         writer.write(UInt32(0))
-        writer.write(UInt32(RaftEnvelope.mostMessages + 1))
-        writer.writeRaw([UInt8](repeating: 0, count: RaftEnvelope.mostMessages + 1))
+        writer.write(UInt32(RaftEnvelope.maxMessages + 1))
+        writer.writeRaw([UInt8](repeating: 0, count: RaftEnvelope.maxMessages + 1))
         #expect(
-            throws: FormatFault.tooLarge(
-                field: "messages", size: RaftEnvelope.mostMessages + 1,
-                limit: RaftEnvelope.mostMessages)
+            throws: FormatError.tooLarge(
+                field: "messages", size: RaftEnvelope.maxMessages + 1,
+                limit: RaftEnvelope.maxMessages)
         ) { try RaftEnvelope(decoding: writer.bytes) }
     }
 
@@ -136,7 +136,7 @@ import Wire
             }
             let runs = RaftEnvelope.runs(of: items)
             #expect(runs.flatMap { $0 } == items)
-            #expect(runs.allSatisfy { !$0.isEmpty && $0.count <= RaftEnvelope.mostMessages })
+            #expect(runs.allSatisfy { !$0.isEmpty && $0.count <= RaftEnvelope.maxMessages })
             for run in runs {
                 let bytes = RaftEnvelope(items: run).encoded.count
                 // The group, the mark of what all hold, and the head stand beside the messages.

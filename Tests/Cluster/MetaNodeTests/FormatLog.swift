@@ -76,8 +76,8 @@ struct FormatLog {
         }
     }
 
-    func restored(applied: UInt64 = 0, stateFault: String? = nil) throws -> RaftLogTables.Restored {
-        try self.tables.restore(Self.group, applied: LogIndex(applied), stateFault: stateFault)
+    func restored(applied: UInt64 = 0, stateError: String? = nil) throws -> RaftLogTables.Restored {
+        try self.tables.restore(Self.group, applied: LogIndex(applied), stateError: stateError)
     }
 
     func restore(applied: UInt64 = 0) throws -> (RaftLogTables.Standing, RestoredLog) {

@@ -277,12 +277,12 @@ import Testing
             $0.delete(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)))
         }
         for from in [3, 4] as [UInt64] {
-            #expect(throws: RaftLogTables.Fault.self) { try log.load(from, through: 6) }
+            #expect(throws: RaftLogTables.Failure.self) { try log.load(from, through: 6) }
         }
         try log.change {
             $0.put(RaftLogTables.log, RaftLogTables.key(FormatLog.group, LogIndex(3)), [9])
         }
-        #expect(throws: RaftLogTables.Fault.self) { try log.load(2, through: 6) }
+        #expect(throws: RaftLogTables.Failure.self) { try log.load(2, through: 6) }
         #expect(try self.loaded(log.load(1, through: 2))?.entries.count == 2, "it lies behind")
     }
 

@@ -30,12 +30,12 @@ struct GroupStoryTests {
     private static func create(
         _ name: BucketName, in world: MetaWorld, through machine: SimulatedNode,
         within span: Duration = .seconds(15)
-    ) async throws -> Result<CommandResult, ClusterFault>? {
+    ) async throws -> Result<CommandResult, ClusterError>? {
         guard let owner = OwnerID("root") else { return nil }
         let create = CreateBucket(
             name: name, owner: owner, wrappedKey: [UInt8](repeating: 5, count: 1000))
         return try await world.ask(machine) { process in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return .success(
                     try await process.client.submit(
                         .createBucket(create), deadline: process.environment.now + span))
@@ -54,7 +54,7 @@ struct GroupStoryTests {
         _ name: BucketName, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> Bool {
         let answer = try await world.ask(machine) { process -> CatalogAnswer? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.query(
                     .bucket(name), deadline: process.environment.now + .seconds(15))
             } catch {
@@ -115,7 +115,7 @@ struct GroupStoryTests {
             // Whoever asks a follower is sent on to the leader.
             for asker in world.machines {
                 let answer = try await world.ask(asker) { process -> CatalogAnswer? in
-                    do throws(ClusterFault) {
+                    do throws(ClusterError) {
                         return try await process.client.query(
                             .bucket(name), freshness: .led,
                             deadline: process.environment.now + .seconds(15))
@@ -250,7 +250,7 @@ struct GroupStoryTests {
                     for name in names {
                         let create = CreateBucket(name: name, owner: owner, wrappedKey: [1])
                         group.addTask {
-                            do throws(ClusterFault) {
+                            do throws(ClusterError) {
                                 return try await process.client.submit(
                                     .createBucket(create),
                                     deadline: process.environment.now + .seconds(15))
@@ -315,7 +315,7 @@ struct GroupStoryTests {
             }
             #expect(world.process(machine)?.meta.states.groups == [.system])
             let added = try await world.ask(machine) { process -> [GroupID] in
-                do throws(MetaFault) { try await process.meta.addGroup(Self.group) } catch {
+                do throws(MetaError) { try await process.meta.addGroup(Self.group) } catch {
                     Issue.record(error)
                 }
                 return process.meta.states.groups

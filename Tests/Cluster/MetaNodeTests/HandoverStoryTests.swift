@@ -45,7 +45,7 @@ struct HandoverStoryTests {
             let create = CreateBucket(
                 name: name, owner: owner, wrappedKey: [UInt8](repeating: 5, count: 1000))
             let result = try await world.ask(machine) { process -> CommandResult? in
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     return try await process.client.submit(
                         .createBucket(create), deadline: process.environment.now + .seconds(15))
                 } catch { return nil }

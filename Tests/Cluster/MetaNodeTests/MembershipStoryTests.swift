@@ -143,7 +143,7 @@ struct MembershipRightsTests {
         try world.tell {
             let record = try #require(world.bootstrap.nodes.last).with(.removed)
             let result = try await world.ask(world.machines[0]) { process -> CommandResult? in
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     return try await process.client.propose(
                         .registerNode(record), in: .system,
                         deadline: process.environment.now + .seconds(5))
@@ -151,7 +151,7 @@ struct MembershipRightsTests {
             }
             #expect(result == .some(nil))
             let records = try await world.ask(world.machines[0]) { process -> [NodeRecord]? in
-                do throws(ClusterFault) {
+                do throws(ClusterError) {
                     let answer = try await process.client.query(
                         .nodes, in: .system, freshness: .linearizable,
                         deadline: process.environment.now + .seconds(5))

@@ -94,10 +94,10 @@ final class MetaWorld: Sendable {
     func start(_ machine: SimulatedNode) {
         let environment = machine.environment
         environment.simulatedLoops[0].spawn {
-            do throws(MetaFault) {
+            do throws(MetaError) {
                 let process = try await self.open(machine, in: environment)
                 self.processes.withLock { $0[machine.index] = process }
-                do throws(ClusterFault) { try await process.client.start() } catch {
+                do throws(ClusterError) { try await process.client.start() } catch {
                     environment.log("did not join: \(error)")
                 }
             } catch { environment.log("did not start: \(error)") }
@@ -106,13 +106,13 @@ final class MetaWorld: Sendable {
 
     private func open(
         _ machine: SimulatedNode, in environment: SimulatedEnvironment
-    ) async throws(MetaFault) -> Process {
+    ) async throws(MetaError) -> Process {
         let node = self.nodes[machine.index]
         let loop = environment.loops[0]
         let calls = MetaCalls()
         let security = ClearChannelSecurity(
             identity: .node(node, cluster: self.cluster), requiresNode: true)
-        let switchboard = Switchboard(
+        let switchboard = PeerConnections(
             environment: environment, loop: loop,
             identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
             answerer: calls, events: { calls.peerChanged($0) })
@@ -143,7 +143,7 @@ final class MetaWorld: Sendable {
                 component: "meta", clock: { environment.wallClock },
                 sink: { environment.log($0) }))
         calls.serve(meta, client)
-        do throws(StreamFault) {
+        do throws(StreamError) {
             try switchboard.listen(on: SocketAddress(host: machine.host, port: Self.port))
         } catch { throw .store("\(error)") }
         switchboard.setAddresses(self.addresses)
@@ -243,7 +243,7 @@ final class MetaWorld: Sendable {
             let loop = environment.loops[0]
             let security = ClearChannelSecurity(
                 identity: .node(node, cluster: self.cluster), requiresNode: true)
-            let switchboard = Switchboard(
+            let switchboard = PeerConnections(
                 environment: environment, loop: loop,
                 identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
                 answerer: MetaCalls())
@@ -253,7 +253,7 @@ final class MetaWorld: Sendable {
                 environment: environment, loop: loop, peers: switchboard)
             let deadline = environment.now + .seconds(30)
             let result: CommandResult?
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 result = try await client.propose(
                     operation, in: .system, deadline: deadline)
             } catch { result = nil }

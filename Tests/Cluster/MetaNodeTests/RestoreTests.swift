@@ -141,14 +141,14 @@ import Testing
 
     @Test func `a state that cannot be read is made again from a log that reaches back`() throws {
         var (log, entries) = try FormatLog.holding(5)
-        let complete = try log.restored(stateFault: "bad block")
+        let complete = try log.restored(stateError: "bad block")
         #expect(complete.finding.verdict == .sound)
         #expect(complete.log.entries == entries)
         #expect(complete.standing.stateGeneration == 1)
         #expect(complete.standing.hardState.remembered == nil)
 
         try log.truncate(through: entries[0].anchor)
-        let truncated = try log.restored(stateFault: "bad block")
+        let truncated = try log.restored(stateError: "bad block")
         #expect(truncated.finding == .stateUnreadable("bad block", isLogComplete: false))
         #expect(truncated.finding.verdict == .beginsAnew)
         #expect(truncated.standing.hardState.remembered == Self.position(5))

@@ -4,7 +4,7 @@ import Primitives
 import Testing
 
 @Suite struct SignInAttemptsTests {
-    private static let ada = PersonName("ada")
+    private static let ada = UserName("ada")
 
     private func at(_ seconds: Int64) -> Instant { Instant(nanoseconds: 0) + .seconds(seconds) }
 
@@ -20,13 +20,13 @@ import Testing
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
         attempts.failed(for: ada, at: "1", now: self.at(1))
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == .seconds(2))
-        // Somebody else's mistakes don't slow a person at home.
+        // Somebody else's mistakes don't slow a user at home.
         #expect(attempts.wait(for: ada, at: "2", now: self.at(1)) == nil)
         attempts.succeeded(for: ada, at: "1")
         #expect(attempts.wait(for: ada, at: "1", now: self.at(1)) == nil)
     }
 
-    @Test func `guesses from many addresses are slowed, but not where the person has signed in`()
+    @Test func `guesses from many addresses are slowed, but not where the user has signed in`()
         throws
     {
         let ada = try #require(Self.ada)

@@ -59,14 +59,14 @@ import Wire
     func `a manifest names distinct files of one directory, or is refused`(names: [String]) {
         let manifest = SnapshotManifest(
             anchor: .zero, files: names.map { .init(name: $0, sizeBytes: 1, checksum: 1) })
-        #expect(throws: FormatFault.self) { try SnapshotManifest(decoding: manifest.encoded) }
+        #expect(throws: FormatError.self) { try SnapshotManifest(decoding: manifest.encoded) }
     }
 
-    @Test(arguments: [0, UInt32(SnapshotFormat.mostPieceBytes) + 1, .max])
+    @Test(arguments: [0, UInt32(SnapshotFormat.maxPieceBytes) + 1, .max])
     func `a piece is asked for within its bounds`(count: UInt32) {
         let request = SnapshotPieceRequest(
             group: GroupID(3), snapshot: SnapshotID(7), file: 0, offset: 0, count: count)
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             try SnapshotPieceRequest(decoding: request.encoded)
         }
     }

@@ -88,7 +88,7 @@ struct SnapshotLeaseTests {
             name: name, owner: try #require(OwnerID("root")),
             wrappedKey: [UInt8](repeating: 5, count: 500))
         let answer = try await world.ask(machine) { process -> CommandResult? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.submit(
                     .createBucket(create), deadline: process.environment.now + .seconds(5))
             } catch { return nil }

@@ -209,7 +209,7 @@ struct SnapshotStory {
         let create = CreateBucket(
             name: name, owner: owner, wrappedKey: [UInt8](repeating: 5, count: 1000))
         return try await self.world.ask(machine) { process in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.submit(
                     .createBucket(create), deadline: process.environment.now + .seconds(15))
                     == .bucketCreated
@@ -219,7 +219,7 @@ struct SnapshotStory {
 
     private func has(_ name: BucketName, through machine: SimulatedNode) async throws -> Bool {
         try await self.world.ask(machine) { process in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 let answer = try await process.client.query(
                     .bucket(name), deadline: process.environment.now + .seconds(15))
                 return answer.found(by: BucketQuery.self) != nil

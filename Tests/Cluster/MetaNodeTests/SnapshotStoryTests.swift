@@ -48,16 +48,16 @@ struct SnapshotStoryTests {
     }
 
     #if DEBUG
-    private static let mostSamples = 12
+    private static let maxSamples = 12
     #else
-    private static let mostSamples = 60
+    private static let maxSamples = 60
     #endif
 
     /// Tells the story with a death before operations of the victim's disk at equal distances.
     /// `holdfast-simulate --story snapshot --every-step` has whole nodes die before every step.
     private static func walk(_ victim: SnapshotStory.Victim, _ kind: SimulatedDeath) throws {
         let undisturbed = try SnapshotStory(seed: 1, nil, counting: victim).tell()
-        let samples = min(Self.mostSamples, undisturbed.operations)
+        let samples = min(Self.maxSamples, undisturbed.operations)
         var installed = 0
         var deaths = 0
         for sample in 0..<samples {

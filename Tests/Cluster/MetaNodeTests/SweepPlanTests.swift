@@ -38,7 +38,7 @@ import Wire
         _ view: CatalogView, at clock: Duration, removed: [NodeID] = []
     ) throws -> [SweepStep] {
         let question = SweepQuestion(
-            clock: Self.start + clock, grace: .seconds(100), uploadPatience: .seconds(100),
+            clock: Self.start + clock, grace: .seconds(100), uploadTimeout: .seconds(100),
             limit: 10, manifestLimit: 10, removed: removed)
         return SweepPlan.steps(
             for: try SweepPage(of: view, question), grace: question.grace,

@@ -35,7 +35,7 @@ struct SweepStoryTests {
         _ operation: CatalogOperation, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> CommandResult? {
         try await world.ask(machine) { process -> CommandResult? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.submit(
                     operation, deadline: process.environment.now + .seconds(15))
             } catch {
@@ -48,9 +48,9 @@ struct SweepStoryTests {
     private static func propose(
         _ operation: CatalogOperation, in world: MetaWorld, through machine: SimulatedNode,
         within span: Duration = .seconds(15)
-    ) async throws -> Result<CommandResult, ClusterFault>? {
+    ) async throws -> Result<CommandResult, ClusterError>? {
         try await world.ask(machine) { process in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return .success(
                     try await process.client.propose(
                         operation, in: Self.group, deadline: process.environment.now + span))
@@ -62,7 +62,7 @@ struct SweepStoryTests {
         _ query: CatalogQuery, in world: MetaWorld, through machine: SimulatedNode
     ) async throws -> CatalogAnswer? {
         try await world.ask(machine) { process -> CatalogAnswer? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await process.client.query(
                     query, in: Self.group, freshness: .linearizable,
                     deadline: process.environment.now + .seconds(15))
@@ -122,7 +122,7 @@ struct SweepStoryTests {
             let put = PutObject(
                 bucket: bucket, key: try #require(ObjectKey("a")),
                 size: manifest == .chunks([]) ? 0 : 100,
-                entityTag: try #require(EntityTag("t")),
+                etag: try #require(ObjectETag("t")),
                 content: ObjectContent(
                     manifest, placedBy: LayoutVersion(1), sealedFor: made.version,
                     oldestSealed: machine.environment.wallClock))

@@ -39,7 +39,7 @@ struct InvalidationRingTests {
     }
 
     @Test func `a full ring forgets whole entries, the oldest first`() {
-        let capacity = InvalidationNews.mostNames
+        let capacity = InvalidationNews.maxNames
         var ring = InvalidationRing(at: .zero, capacity: capacity)
         let half = (0..<UInt64(capacity / 2)).map { self.hash($0 + 1) }
         for index in 1...3 { ring.append(half, at: LogIndex(UInt64(index))) }
@@ -67,7 +67,7 @@ struct InvalidationRingTests {
         var heard: [InvalidatedName] = []
         while let news = ring.news(after: after) {
             guard case .names(let names, _, let through) = news else { return }
-            #expect(names.count <= InvalidationNews.mostNames)
+            #expect(names.count <= InvalidationNews.maxNames)
             heard += names
             after = through
         }
@@ -78,7 +78,7 @@ struct InvalidationRingTests {
     @Test func `an entry with more names than a message holds invalidates everything`() {
         var ring = InvalidationRing(at: .zero)
         ring.append(
-            (0...UInt64(InvalidationNews.mostNames)).map { self.hash($0 + 1) }, at: LogIndex(1))
+            (0...UInt64(InvalidationNews.maxNames)).map { self.hash($0 + 1) }, at: LogIndex(1))
         #expect(
             ring.news(after: .zero)
                 == .names(
@@ -125,7 +125,7 @@ struct InvalidationRingTests {
         }
         let name = self.told(9, 1)
         let outside = InvalidationNews.names([name], after: LogIndex(9), through: LogIndex(12))
-        #expect(throws: FormatFault.self) { try InvalidationNews(decoding: outside.encoded) }
+        #expect(throws: FormatError.self) { try InvalidationNews(decoding: outside.encoded) }
         let last = InvalidationNews.names([], after: LogIndex(.max), through: LogIndex(.max))
         #expect(throws: Never.self) { try InvalidationNews(decoding: last.encoded) }
     }

@@ -71,7 +71,7 @@ import Wire
                 oldestSealed: lately)
             try world.change(
                 PutFile(
-                    NewFile(size: 64, entityTag: tag("x")), .object(content), to: path("a"),
+                    NewFile(size: 64, etag: tag("x")), .object(content), to: path("a"),
                     in: world.drive, by: ada))
         }
         let item = try world.change(world.delete(path("a"))).item.number

@@ -30,7 +30,7 @@ import Wire
             UploadTests.putPart(UploadTests.upload, 3, [chunk(1), chunk(2)]),
             .putPart(
                 PutPart(
-                    upload: UploadTests.upload, number: .greatest, size: 12, entityTag: tag("p"),
+                    upload: UploadTests.upload, number: .greatest, size: 12, etag: tag("p"),
                     sha256: Array(repeating: 1, count: 32),
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
                     source: .upload(
@@ -39,13 +39,13 @@ import Wire
                 CompleteUpload(
                     upload: UploadTests.upload, key: key("u"), revision: 3,
                     parts: UploadTests.table([(2, 5), (3, 5), (9, 1)]),
-                    leftOut: UploadTests.set([1, 4, 5]), entityTag: tag("e-3"),
+                    leftOut: UploadTests.set([1, 4, 5]), etag: tag("e-3"),
                     precondition: .absent)),
             .abortUpload(AbortUpload(upload: UploadTests.upload)),
             .abortUpload(
                 AbortUpload(
                     upload: UploadTests.upload, untouchedSince: Timestamp(milliseconds: 5))),
-            .sweepManifest(UploadTests.doomed),
+            .sweepManifest(UploadTests.unreferenced),
             .deleteAccessKey(bootstrap.firstAccessKey.id),
             .setAccessKeyState(bootstrap.firstAccessKey.id, .disabled), .bootstrap(bootstrap),
             .finishBootstrap, .registerNode(bootstrap.nodes[0]), .allocateIncarnation,
@@ -127,7 +127,7 @@ import Wire
             .uploadParts(UploadTests.upload, after: nil, limit: 1_000),
             .deduplicated(photos, RandomOperations.fingerprints.suffix(2)),
             .abandonedUploads(untouchedSince: Timestamp(milliseconds: 1), limit: 2),
-            .doomedManifests(before: Timestamp(milliseconds: 1), limit: 2),
+            .unreferencedManifests(before: Timestamp(milliseconds: 1), limit: 2),
             AnyQuery(BucketSettingQuery(.policy, of: photos)),
             .masterKeys, .configuration,
             .cluster,
@@ -146,12 +146,12 @@ import Wire
             version: VersionID(rawValue: 1), manifest: ManifestID(rawValue: 2),
             isInline: false, sealedFor: VersionID(rawValue: 5), size: 3,
             modified: Timestamp(milliseconds: 4),
-            entityTag: tag("e"), sha256: nil,
+            etag: tag("e"), sha256: nil,
             checksums: [ObjectChecksum(algorithm: .sha1, value: [1], partCount: 2)],
             attributes: ObjectAttributes(contentType: "a/b"))
         let listed = ListedObject(
             key: key("a"), version: head.version, size: 3, modified: head.modified,
-            entityTag: head.entityTag, checksums: [])
+            etag: head.etag, checksums: [])
         let bucket = Bucket(
             name: photos, version: VersionID(rawValue: 5), owner: alice,
             created: Timestamp(milliseconds: 1), wrappedKey: [1],
@@ -176,7 +176,7 @@ import Wire
                     revision: 4, parts: UploadTests.parts.map { ListedPart($0) },
                     isTruncated: true)),
             .deduplicated([nil, chunk(1)]), .abandonedUploads([UploadTests.upload]),
-            .doomedManifests([UploadTests.doomed]),
+            .unreferencedManifests([UploadTests.unreferenced]),
             .buckets([bucket], of: SlotTally(photosSlots)),
             .bucket(bucket.with(crossOrigin: [CrossOriginTests.rule])),
             .bucket(bucket.with(.enabled).with(versionLifetime: .seconds(86_400))),
@@ -342,14 +342,14 @@ import Wire
         #expect(
             refuses {
                 $0.attributes.metadata = [
-                    ObjectField(name: "a", value: kilobyte),
-                    ObjectField(name: "b", value: kilobyte),
+                    ObjectHeader(name: "a", value: kilobyte),
+                    ObjectHeader(name: "b", value: kilobyte),
                 ]
             })
         #expect(
             refuses {
                 $0.attributes.headers = (0..<8).map {
-                    ObjectField(name: "h\($0)", value: kilobyte)
+                    ObjectHeader(name: "h\($0)", value: kilobyte)
                 }
             })
         #expect(
@@ -368,7 +368,7 @@ import Wire
         var operation: CatalogOperation {
             .putObject(
                 PutObject(
-                    bucket: photos, key: key("a"), size: self.size, entityTag: tag("e"),
+                    bucket: photos, key: key("a"), size: self.size, etag: tag("e"),
                     sha256: self.sha256, attributes: self.attributes,
                     content: ObjectContent(
                         .inline(
@@ -381,20 +381,20 @@ import Wire
         let command = Self.command(
             .putObject(
                 PutObject(
-                    bucket: photos, key: key("a"), size: 199, entityTag: tag("e"),
+                    bucket: photos, key: key("a"), size: 199, etag: tag("e"),
                     content: ObjectContent(
                         .chunks([chunk(1), chunk(2)]), placedBy: LayoutVersion(1),
                         sealedFor: photosVersion))))
-        #expect(throws: FormatFault.self) { try CatalogCommand(decoding: command.encoded) }
+        #expect(throws: FormatError.self) { try CatalogCommand(decoding: command.encoded) }
     }
 
     @Test func `a command that must not repeat needs an identity, and one within its window`() {
         let nameless = CatalogCommand(operation: put("a"))
-        #expect(throws: FormatFault.self) { try CatalogCommand(decoding: nameless.encoded) }
+        #expect(throws: FormatError.self) { try CatalogCommand(decoding: nameless.encoded) }
         let tooFar = CatalogCommand(
             identity: CommandIdentity(session: client, sequence: 1_024, firstUnacknowledged: 0),
             operation: put("a"))
-        #expect(throws: FormatFault.self) { try CatalogCommand(decoding: tooFar.encoded) }
+        #expect(throws: FormatError.self) { try CatalogCommand(decoding: tooFar.encoded) }
     }
 
     @Test func `the bytes of an entry with a put are these`() {
@@ -408,7 +408,7 @@ import Wire
         let head = ObjectHead(
             version: VersionID(index: LogIndex(1), ordinal: 2), manifest: ManifestID(rawValue: 3),
             isInline: true, sealedFor: VersionID(index: LogIndex(1), ordinal: 1), size: 4,
-            modified: Timestamp(milliseconds: 5), entityTag: tag("e"), sha256: nil,
+            modified: Timestamp(milliseconds: 5), etag: tag("e"), sha256: nil,
             checksums: [], attributes: ObjectAttributes())
         #expect(Hex.encode(head.encoded) == Self.goldenHead)
         let bucket = Bucket(

@@ -98,10 +98,10 @@ final class CatalogGroup {
 extension CatalogGroup {
     /// Releases all that is doomed, as whoever sweeps does.
     func sweep() throws {
-        while let doomed = try self.view.doomedManifests(before: self.time + .seconds(1), limit: 1)
+        while let unreferenced = try self.view.unreferencedManifests(before: self.time + .seconds(1), limit: 1)
             .first
         {
-            while try self.apply(operation: .sweepManifest(doomed)) != .manifestSwept(isDone: true)
+            while try self.apply(operation: .sweepManifest(unreferenced)) != .manifestSwept(isDone: true)
             {}
         }
     }
@@ -166,7 +166,7 @@ let bob = owner("bob")
 func bucketName(_ text: String) -> BucketName { unwrap(BucketName(text)) }
 func key(_ text: String) -> ObjectKey { unwrap(ObjectKey(text)) }
 func owner(_ text: String) -> OwnerID { unwrap(OwnerID(text)) }
-func tag(_ text: String) -> EntityTag { unwrap(EntityTag(text)) }
+func tag(_ text: String) -> ObjectETag { unwrap(ObjectETag(text)) }
 func accessKeyID(_ text: String) -> AccessKeyID { unwrap(AccessKeyID(text)) }
 
 func unwrap<Value>(_ value: Value?) -> Value {
@@ -195,7 +195,7 @@ func put(
 ) -> CatalogOperation {
     .putObject(
         PutObject(
-            bucket: bucket, key: key(text), size: 3, entityTag: tag(name),
+            bucket: bucket, key: key(text), size: 3, etag: tag(name),
             content: ObjectContent(
                 .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
                 placedBy: LayoutVersion(1), sealedFor: version),
@@ -213,7 +213,7 @@ func put(
     .putObject(
         PutObject(
             bucket: photos, key: key(text),
-            size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, entityTag: tag(name),
+            size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
             content: ObjectContent(
                 .chunks(chunks), placedBy: layout, sealedFor: photosVersion,
                 oldestSealed: oldestSealed)))

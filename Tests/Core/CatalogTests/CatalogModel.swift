@@ -13,7 +13,7 @@ struct CatalogModel {
     }
 
     struct Object: Equatable {
-        let tag: EntityTag
+        let tag: ObjectETag
         let version: VersionID
         let made: Timestamp
         /// The number of its content; copies share one.
@@ -43,7 +43,7 @@ struct CatalogModel {
     }
 
     struct Part: Equatable {
-        let tag: EntityTag
+        let tag: ObjectETag
         let chunks: [ChunkReference]
         var size: UInt64 { chunks.reduce(0) { $0 + UInt64($1.plainLength) } }
     }
@@ -152,11 +152,11 @@ struct CatalogModel {
         case .success(let stored): chunks = stored
         case .failure(let refusal): return refusal.result
         }
-        return self.make(put.key, in: put.bucket, put.entityTag, chunks, version, time)
+        return self.make(put.key, in: put.bucket, put.etag, chunks, version, time)
     }
 
     private mutating func make(
-        _ key: ObjectKey, in bucket: BucketName, _ tag: EntityTag, _ chunks: [ChunkReference],
+        _ key: ObjectKey, in bucket: BucketName, _ tag: ObjectETag, _ chunks: [ChunkReference],
         _ version: VersionID, _ time: Timestamp
     ) -> CommandResult {
         self.contents.append(chunks)
@@ -164,7 +164,7 @@ struct CatalogModel {
     }
 
     private mutating func make(
-        _ key: ObjectKey, in bucket: BucketName, _ tag: EntityTag, content: Int,
+        _ key: ObjectKey, in bucket: BucketName, _ tag: ObjectETag, content: Int,
         _ version: VersionID, _ time: Timestamp
     ) -> CommandResult {
         self.supersede(key, in: bucket)
@@ -281,7 +281,7 @@ struct CatalogModel {
             chunks = Self.joined(part.parts)
             self.uploads[inner] = nil
         }
-        self.uploads[name]?.parts[put.number] = Part(tag: put.entityTag, chunks: chunks)
+        self.uploads[name]?.parts[put.number] = Part(tag: put.etag, chunks: chunks)
         self.uploads[name]?.revision += 1
         return .partStored(revision: upload.revision + 1, at: time)
     }
@@ -310,7 +310,7 @@ struct CatalogModel {
         }
         let chosen = upload.parts.filter { complete.parts.part($0.key) != nil }
         return self.make(
-            complete.key, in: name.bucket, complete.entityTag, Self.joined(chosen), version, time)
+            complete.key, in: name.bucket, complete.etag, Self.joined(chosen), version, time)
     }
 
     static func joined(_ parts: [PartNumber: Part]) -> [ChunkReference] {

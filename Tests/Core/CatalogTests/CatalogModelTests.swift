@@ -114,7 +114,7 @@ import Wire
         for object in listed {
             let head = unwrap(try group.view.head(object.key, in: bucket))
             let expected = unwrap(objects[object.key])
-            #expect(head.entityTag == expected.tag)
+            #expect(head.etag == expected.tag)
             #expect(head.version == expected.version)
             #expect(head.sealedFor == model.buckets[bucket]?.version)
             let chunks = try group.chunks(of: head.manifest, in: bucket)
@@ -153,7 +153,7 @@ import Wire
                 #expect(version == nil || older.isDeleteMarker)
                 continue
             }
-            #expect(head.entityTag == object.tag)
+            #expect(head.etag == object.tag)
             let chunks = try group.chunks(of: head.manifest, in: bucket)
             #expect(chunks == model.contents[object.content])
         }
@@ -174,7 +174,7 @@ import Wire
             #expect(page.revision == upload.revision)
             #expect(page.parts.map(\.number) == upload.parts.keys.sorted())
             for part in page.parts {
-                #expect(part.entityTag == upload.parts[part.number]?.tag)
+                #expect(part.etag == upload.parts[part.number]?.tag)
                 #expect(part.size == upload.parts[part.number]?.size)
             }
         }

@@ -8,7 +8,7 @@ import Wire
 @Suite struct CrossOriginTests {
     static let rule = CrossOriginRule(
         id: "page", origins: ["https://app.example", "https://*.example"], methods: ["GET", "PUT"],
-        requestFields: ["*"], exposedFields: ["ETag"], maxAgeSeconds: 600)
+        requestHeaders: ["*"], exposedHeaders: ["ETag"], maxAgeSeconds: 600)
 
     private static func set(_ rules: [CrossOriginRule]) -> CatalogOperation {
         .setCrossOrigin(SetCrossOrigin(bucket: photos, rules: rules))
@@ -61,7 +61,7 @@ import Wire
         let many = Array(repeating: Self.rule, count: CatalogLimits.crossOriginRules + 1)
         for rules in [[wide], many] {
             #expect(!CrossOriginRule.areWithinLimits(rules))
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try CatalogOperation(decoding: Self.set(rules).encoded)
             }
         }

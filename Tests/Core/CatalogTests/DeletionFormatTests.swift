@@ -62,7 +62,7 @@ import Wire
             grace: .zero, chunks: [.init(key: chunkKey(1), homes: [])])
         let early = AuthoriseDeletions(grace: .seconds(-1), chunks: [])
         for refused in [homeless, early] {
-            #expect(throws: FormatFault.self) { try AuthoriseDeletions(decoding: refused.encoded) }
+            #expect(throws: FormatError.self) { try AuthoriseDeletions(decoding: refused.encoded) }
         }
     }
 

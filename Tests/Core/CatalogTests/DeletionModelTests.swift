@@ -63,8 +63,8 @@ import Testing
         case 7: return .forgetChunks(chunks)
         case 8: return .fileBadCopy(FileBadCopy(chunk: chunks[0], node: source.one(of: Self.nodes)))
         default:
-            let doomed = try group.view.doomedManifests(before: group.time, limit: 1)
-            return doomed.first.map { .sweepManifest($0) } ?? .forgetChunks(chunks)
+            let unreferenced = try group.view.unreferencedManifests(before: group.time, limit: 1)
+            return unreferenced.first.map { .sweepManifest($0) } ?? .forgetChunks(chunks)
         }
     }
 

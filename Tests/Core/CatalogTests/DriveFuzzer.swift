@@ -20,7 +20,7 @@ struct DriveFuzzer {
     /// Everything sent so far.
     private(set) var history: [AnyCommand] = []
 
-    private static let bob = person("bob")
+    private static let bob = user("bob")
 
     init(_ world: DriveWorld, seed: UInt64) throws {
         self.world = world
@@ -66,7 +66,7 @@ struct DriveFuzzer {
         try self.state.checkSums()
         if let scope = subject.scope?.item {
             try self.checkChanges(since: before, areWithin: [scope.number], by: commands)
-        } else if subject.person != ada {
+        } else if subject.user != ada {
             try self.checkChanges(since: before, areWithin: self.shared, by: commands)
         }
         return results
@@ -118,7 +118,7 @@ struct DriveFuzzer {
 
     private mutating func subject() -> Subject {
         var subject = Subject(self.number(0..<4) == 0 ? Self.bob : ada)
-        if subject.person == ada, self.flag() {
+        if subject.user == ada, self.flag() {
             let top = DriveItem(self.item(), in: self.world.drive)
             subject.scope = AccessScope(self.pick([.uploader, .uploader, .editor]), on: top)
         }
@@ -223,7 +223,7 @@ struct DriveFuzzer {
         let name = UploadName(bucket: self.world.drive, id: upload.id)
         try self.send([
             PutPart(
-                upload: name, number: .least, size: 4, entityTag: tag("p"),
+                upload: name, number: .least, size: 4, etag: tag("p"),
                 source: .content(content))
         ])
         if self.number(0..<4) == 0 {
@@ -242,11 +242,11 @@ struct DriveFuzzer {
             case 0: AbortUpload(upload: UploadName(bucket: drive, id: upload.id))
             case 1:
                 PutFile(
-                    NewFile(size: 4, entityTag: tag("x")), .upload(upload.id, revision: 1, parts),
+                    NewFile(size: 4, etag: tag("x")), .upload(upload.id, revision: 1, parts),
                     to: path, in: drive, by: subject)
             case let way:
                 CompleteFileUpload(
-                    upload.id, parts, revision: 1, entityTag: tag("x"), contentHash: nil,
+                    upload.id, parts, revision: 1, etag: tag("x"), contentHash: nil,
                     to: way < 5 ? nil : path, in: drive, by: subject)
             }
         try self.send([command], by: subject)

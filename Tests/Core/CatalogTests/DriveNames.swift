@@ -1,9 +1,9 @@
 import Catalog
 import Primitives
 
-let ada = person("ada")
+let ada = user("ada")
 
-func person(_ text: String) -> PersonName { unwrap(PersonName(text)) }
+func user(_ text: String) -> UserName { unwrap(UserName(text)) }
 func name(_ text: String) -> ItemName { unwrap(ItemName(text)) }
 
 /// `a/b` is `b` in the folder `a`.

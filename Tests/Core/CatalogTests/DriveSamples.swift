@@ -3,7 +3,7 @@ import Placement
 import Primitives
 import Testing
 
-/// What commands, queries and answers say of people and drives, for tests of formats.
+/// What commands, queries and answers say of users and drives, for tests of formats.
 enum DriveSamples {
     private static let revision = VersionID(rawValue: 9)
     private static let drive = ada.drive
@@ -17,7 +17,7 @@ enum DriveSamples {
         details.isExecutable = true
         details.contentHash = Array(repeating: 3, count: 32)
         return NewFile(
-            size: 3, entityTag: tag("x"), sha256: Array(repeating: 1, count: 32),
+            size: 3, etag: tag("x"), sha256: Array(repeating: 1, count: 32),
             attributes: ObjectAttributes(contentType: "a/b"), details: details)
     }
 
@@ -28,39 +28,39 @@ enum DriveSamples {
 
     static let noMounts = MountTable(revision: VersionID(rawValue: 0), mounts: [])
     static let mount = Mount(
-        DriveItem(ItemNumber(rawValue: 5), in: person("bob").drive),
+        DriveItem(ItemNumber(rawValue: 5), in: user("bob").drive),
         named: unwrap(ItemName("Plans")))
 
     /// Of three bytes.
-    static let picture = NewPicture(
-        size: 3, entityTag: tag("p"), contentType: "image/webp",
+    static let thumbnail = NewThumbnail(
+        size: 3, etag: tag("p"), contentType: "image/webp",
         ObjectContent(
             .inline(name: ChunkName(incarnation: 9, counter: 2), sealed: [4, 5, 6]),
             placedBy: LayoutVersion(1), sealedFor: VersionID(rawValue: 3)))
 
-    private static var changes: PersonChanges {
-        var changes = PersonChanges()
+    private static var changes: UserChanges {
+        var changes = UserChanges()
         changes.isDisabled = true
         changes.email = "ada@example.org"
         return changes
     }
 
-    static let secondFactor = SecondFactor(
-        wrappedSecret: [1, 2, 3], recoveryCodes: [PeopleTests.token(7), PeopleTests.token(8)])
+    static let twoFactor = TwoFactor(
+        wrappedSecret: [1, 2, 3], recoveryCodes: [UsersTests.token(7), UsersTests.token(8)])
 
-    static func job(of person: PersonName, _ id: UInt64) -> DriveJob {
+    static func job(of user: UserName, _ id: UInt64) -> DriveJob {
         var job = DriveJob(
-            id, of: person, started: Timestamp(milliseconds: 0),
-            source: DriveItem(.root, in: person.drive), sourceChange: self.revision,
-            target: DriveItem(ItemNumber(rawValue: 5), in: person.drive), name: name("copy"),
+            id, of: user, started: Timestamp(milliseconds: 0),
+            source: DriveItem(.root, in: user.drive), sourceChange: self.revision,
+            target: DriveItem(ItemNumber(rawValue: 5), in: user.drive), name: name("copy"),
             isMove: true, totalItems: 7, totalBytes: 9)
         job.items = 3
         return job
     }
 
-    static func auditEntry(by person: PersonName) -> AuditEntry {
+    static func auditEntry(by user: UserName) -> AuditEntry {
         AuditEntry(
-            .read, by: person, from: RequestOrigin(address: "10.0.0.1", label: "laptop"),
+            .read, by: user, from: RequestOrigin(address: "10.0.0.1", label: "laptop"),
             at: Timestamp(milliseconds: 1_000), item: ItemNumber(rawValue: 5), name: "plan.txt",
             count: 12)
     }
@@ -68,7 +68,7 @@ enum DriveSamples {
     /// With everything that a subject may have.
     static var subject: Subject {
         var subject = Subject(ada)
-        subject.teams = [Membership(.editor, in: person("design"))]
+        subject.teams = [Membership(.editor, in: user("design"))]
         subject.scope = AccessScope(.viewer, on: DriveItem(ItemNumber(rawValue: 5), in: drive))
         subject.origin = RequestOrigin(address: "10.0.0.1", label: "laptop")
         return subject
@@ -83,10 +83,10 @@ enum DriveSamples {
         return plan
     }
 
-    private static var scopedSignIn: CreatePersonSession {
-        var create = CreatePersonSession(
-            person: ada, token: PeopleTests.token(4), label: "phone", lifetimeSeconds: 60,
-            password: PeopleTests.password.sha256)
+    private static var scopedSignIn: CreateUserSession {
+        var create = CreateUserSession(
+            user: ada, token: UsersTests.token(4), label: "phone", lifetimeSeconds: 60,
+            password: UsersTests.password.sha256)
         create.terms.scope = AccessScope(.viewer)
         create.terms.proof = .code(step: 7)
         create.terms.origin = RequestOrigin(address: "10.0.0.1", label: "phone")
@@ -94,9 +94,9 @@ enum DriveSamples {
     }
 
     private static var limitedLink: CreateDriveLink {
-        var create = CreateDriveLink(PeopleTests.token(5), to: path("c"), in: drive, by: subject)
+        var create = CreateDriveLink(UsersTests.token(5), to: path("c"), in: drive, by: subject)
         create.terms.role = .uploader
-        create.terms.mostDownloads = 3
+        create.terms.maxDownloads = 3
         return create
     }
 
@@ -105,26 +105,26 @@ enum DriveSamples {
         changes.label = "for all"
         changes.role = .editor
         changes.lifetimeSeconds = .value(60)
-        changes.password = .value(PeopleTests.password)
-        changes.mostDownloads = NewSetting.none
-        return ChangeDriveLink(PeopleTests.token(5), in: drive, by: subject, changes)
+        changes.password = .value(UsersTests.password)
+        changes.maxDownloads = NewSetting.none
+        return ChangeDriveLink(UsersTests.token(5), in: drive, by: subject, changes)
     }
 
     private static var transfers: [AnyCommand] {
-        let team = person("design")
+        let team = user("design")
         return [
-            AnyCommand(TouchPersonSession(PeopleTests.token(1), of: ada)),
+            AnyCommand(TouchUserSession(UsersTests.token(1), of: ada)),
             AnyCommand(self.scopedSignIn),
-            AnyCommand(SetSecondFactor(self.secondFactor, of: ada)),
-            AnyCommand(SetSecondFactor(nil, of: ada)),
+            AnyCommand(SetTwoFactor(self.twoFactor, of: ada)),
+            AnyCommand(SetTwoFactor(nil, of: ada)),
             AnyCommand(CreateTeam(team, wrappedKey: [1, 2], quotaBytes: 5)),
             AnyCommand(ListTeamMember(ada, as: .manager, in: team)),
             AnyCommand(SetMembership(of: ada, in: team, as: .manager)),
             AnyCommand(SetMembership(of: ada, in: team, as: nil)),
             AnyCommand(
-                CreateDrive(person("plans").drive, of: team, wrappedKey: [1], quotaBytes: nil)),
-            AnyCommand(HandOverDrive(person("plans").drive, from: team, to: ada)),
-            AnyCommand(HandOverDrive(person("plans").drive, from: team, to: nil)),
+                CreateDrive(user("plans").drive, of: team, wrappedKey: [1], quotaBytes: nil)),
+            AnyCommand(HandOverDrive(user("plans").drive, from: team, to: ada)),
+            AnyCommand(HandOverDrive(user("plans").drive, from: team, to: nil)),
             AnyCommand(RemoveTeam(team)),
             AnyCommand(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0))),
             AnyCommand(
@@ -138,23 +138,23 @@ enum DriveSamples {
                 DescribeFile(
                     deep, in: drive, by: subject,
                     attributes: ObjectAttributes(
-                        contentType: "a/b", metadata: [ObjectField(name: "c", value: "d")]),
+                        contentType: "a/b", metadata: [ObjectHeader(name: "c", value: "d")]),
                     modifiedNanoseconds: -5, precondition: .revision(revision))),
             AnyCommand(RecordAudit([self.auditEntry(by: ada)], in: drive)),
             AnyCommand(self.limitedLink),
             AnyCommand(
-                StorePicture(self.picture, of: ManifestID(rawValue: 9), in: drive)),
-            AnyCommand(StorePicture(nil, of: ManifestID(rawValue: 9), in: drive)),
+                StoreThumbnail(self.thumbnail, of: ManifestID(rawValue: 9), in: drive)),
+            AnyCommand(StoreThumbnail(nil, of: ManifestID(rawValue: 9), in: drive)),
             AnyCommand(
                 CountDownload(
                     .resume(lengthBytes: 3), of: DownloadTicket(77, content: 5), sizeBytes: 9,
-                    by: PeopleTests.token(5), in: ada.slot)),
+                    by: UsersTests.token(5), in: ada.slot)),
             AnyCommand(self.changedLink),
             AnyCommand(OpenFileUpload(self.plan, to: path("Ä/d"), in: drive, by: subject)),
             AnyCommand(
                 CompleteFileUpload(
                     UploadID(rawValue: 7), UploadTests.table([(1, 4), (2, 4), (3, 1)]), revision: 3,
-                    entityTag: tag("x-3"), contentHash: Array(repeating: 3, count: 32),
+                    etag: tag("x-3"), contentHash: Array(repeating: 3, count: 32),
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])],
                     to: path("e"), in: drive, by: subject)),
             AnyCommand(CreateFolder(path("f"), in: drive, by: subject)),
@@ -167,7 +167,7 @@ enum DriveSamples {
             let world = try DriveWorld()
             try world.change(world.put(path("c")))
             try world.change(
-                SetGrant(.viewer, to: person("bob"), on: path("c"), in: world.drive, by: ada))
+                SetGrant(.viewer, to: user("bob"), on: path("c"), in: world.drive, by: ada))
             return try world.group.view.shareNotices(limit: 1).first
         }())
 
@@ -175,13 +175,13 @@ enum DriveSamples {
         [
             AnyCommand(EndRows([row])),
             AnyCommand(
-                CreatePerson(
-                    name: ada, isAdministrator: true, password: PeopleTests.password,
+                CreateUser(
+                    name: ada, isAdministrator: true, password: UsersTests.password,
                     wrappedKey: [1, 2, 3], quotaBytes: 1_000)),
             AnyCommand(
-                CreatePerson(
-                    name: person("bob"), isAdministrator: false, password: nil, wrappedKey: [1])),
-            PeopleTests.signIn(1),
+                CreateUser(
+                    name: user("bob"), isAdministrator: false, password: nil, wrappedKey: [1])),
+            UsersTests.signIn(1),
             AnyCommand(CreateFolder(path("Ä"), in: drive, by: ada, makesFolders: true)),
             AnyCommand(
                 PutFile(
@@ -192,7 +192,7 @@ enum DriveSamples {
                     file, content, to: deep, in: drive, by: ada, precondition: .revision(revision))),
             AnyCommand(
                 PutFile(
-                    NewFile(size: 12, entityTag: tag("x")),
+                    NewFile(size: 12, etag: tag("x")),
                     .upload(
                         UploadID(rawValue: 7), revision: 2, UploadTests.table([(1, 5), (3, 7)])),
                     to: path("big"), in: drive, by: ada)),
@@ -212,34 +212,34 @@ enum DriveSamples {
             AnyCommand(
                 RevokeNestedLinks(
                     below: DriveItem(ItemNumber(rawValue: 2), in: drive), by: ada, start: [1])),
-            AnyCommand(EndPersonSession(PeopleTests.token(1), of: ada)),
-            AnyCommand(SetPassword(PeopleTests.other, of: ada)),
-            AnyCommand(ChangePerson(ada, changes)),
+            AnyCommand(EndUserSession(UsersTests.token(1), of: ada)),
+            AnyCommand(SetPassword(UsersTests.other, of: ada)),
+            AnyCommand(ChangeUser(ada, changes)),
             AnyCommand(SetQuota(5_000, of: drive)),
             AnyCommand(ChargeBucket(photos, sizeBytes: 7, to: ada)),
             AnyCommand(SetBucketLimit(9, of: photos, ownedBy: alice, correctionBytes: -1)),
-            AnyCommand(InvitePerson(ada, token: PeopleTests.token(2), lifetimeSeconds: 60)),
+            AnyCommand(InviteUser(ada, token: UsersTests.token(2), lifetimeSeconds: 60)),
             AnyCommand(
-                AcceptInvitation(PeopleTests.token(2), of: ada, password: PeopleTests.other)),
-            AnyCommand(SetGrant(.editor, to: person("bob"), on: path("c"), in: drive, by: ada)),
-            AnyCommand(SetGrant(nil, to: person("bob"), on: deep, in: drive, by: ada)),
+                AcceptInvitation(UsersTests.token(2), of: ada, password: UsersTests.other)),
+            AnyCommand(SetGrant(.editor, to: user("bob"), on: path("c"), in: drive, by: ada)),
+            AnyCommand(SetGrant(nil, to: user("bob"), on: deep, in: drive, by: ada)),
             AnyCommand(RecordShare(notice)), AnyCommand(ConfirmNotice(notice)),
             AnyCommand(HideShare(notice.item, of: notice.recipient, isHidden: true)),
             AnyCommand(
                 CreateDriveLink(
-                    PeopleTests.token(3), to: path("c"), in: drive, by: ada, label: "for you",
-                    lifetimeSeconds: 3_600, password: PeopleTests.password)),
-            AnyCommand(DeleteDriveLink(PeopleTests.token(3), in: drive, by: ada)),
+                    UsersTests.token(3), to: path("c"), in: drive, by: ada, label: "for you",
+                    lifetimeSeconds: 3_600, password: UsersTests.password)),
+            AnyCommand(DeleteDriveLink(UsersTests.token(3), in: drive, by: ada)),
             AnyCommand(DeleteOwnAccessKey(unwrap(AccessKeyID("HF1")), of: ada.owner)),
-            AnyCommand(RemovePerson(person("bob"), heir: ada)),
-        ] + self.transfers + [AnyCommand(RemovePerson(ada, heir: nil))]
+            AnyCommand(RemoveUser(user("bob"), heir: ada)),
+        ] + self.transfers + [AnyCommand(RemoveUser(ada, heir: nil))]
     }
 
     static func results() throws -> [CommandResult] {
         let world = try DriveWorld()
         let item = try world.change(world.put(path("Ä/b"), makesFolders: true))
         return [
-            CommandResult(CreatePerson.Outcome.personCreated),
+            CommandResult(CreateUser.Outcome.userCreated),
             CommandResult(EndRows.Outcome.rowsEnded), CommandResult(DriveOutcome.itemChanged(item)),
             CommandResult(DeleteFileVersions.Outcome.fileVersionsDeleted(count: 2, next: revision)),
             CommandResult(RevokeNestedLinks.Outcome.nestedLinksRevoked(next: [1])),
@@ -248,9 +248,9 @@ enum DriveSamples {
     }
 
     static let queries: [AnyQuery] = [
-        AnyQuery(PersonQuery(ada)), AnyQuery(PeopleQuery(after: ada, limit: 5)),
-        AnyQuery(PeopleQuery()), AnyQuery(PersonSessionQuery(PeopleTests.token(1), in: ada.slot)),
-        AnyQuery(PersonSessionsQuery(of: ada)),
+        AnyQuery(UserQuery(ada)), AnyQuery(UsersQuery(after: ada, limit: 5)),
+        AnyQuery(UsersQuery()), AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
+        AnyQuery(UserSessionsQuery(of: ada)),
         AnyQuery(DriveQuery(drive, for: ada)),
         AnyQuery(ItemQuery(deep, version: revision, in: drive, for: ada, withManifest: true)),
         AnyQuery(PathsQuery(ListObjects(bucket: drive, prefix: [1]), for: ada)),
@@ -266,12 +266,12 @@ enum DriveSamples {
         AnyQuery(GrantsQuery(on: deep, in: drive, for: ada)),
         AnyQuery(GrantsQuery(on: nil, in: drive, for: ada)),
         AnyQuery(SharesQuery(with: ada, after: DriveItem(.root, in: drive))),
-        AnyQuery(DriveLinkQuery(PeopleTests.token(3), in: ada.slot)),
+        AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
         AnyQuery(DriveLinksQuery(to: deep, in: drive, for: ada)),
         AnyQuery(AllDriveLinksQuery(in: drive, for: ada)),
         AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: drive), for: ada, start: [1])),
-        AnyQuery(SecondFactorQuery(of: ada)), AnyQuery(TeamQuery(person("design"))),
-        AnyQuery(TeamsQuery(after: person("design"))), AnyQuery(JobsQuery(of: ada)),
+        AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamQuery(user("design"))),
+        AnyQuery(TeamsQuery(after: user("design"))), AnyQuery(JobsQuery(of: ada)),
         AnyQuery(MountsQuery(of: ada)),
         AnyQuery(FilesQuery(in: .root, of: drive, for: subject, after: [1])),
         AnyQuery(RoomQuery(for: 5, at: deep, in: drive, by: subject)),
@@ -280,22 +280,22 @@ enum DriveSamples {
         AnyQuery(
             AuditQuery(
                 of: drive, for: subject, after: AuditPlace(bytes: Array(repeating: 1, count: 18)))),
-        AnyQuery(PictureQuery(of: deep, version: revision, in: drive, for: subject)),
+        AnyQuery(ThumbnailQuery(of: deep, version: revision, in: drive, for: subject)),
     ]
 
     /// As a drive answers them.
     static func answers() throws -> [CatalogAnswer] {
         let world = try DriveWorld()
-        try world.group.apply(operation: PeopleTests.signIn(1))
+        try world.group.apply(operation: UsersTests.signIn(1))
         try world.change(world.put(path("Ä/b"), makesFolders: true))
         try world.change(world.put(path("Ä/b"), size: 7))
         try world.change(world.put(path("c")))
         try world.change(world.delete(path("c")))
         try world.change(
-            SetGrant(.viewer, to: person("bob"), on: path("Ä"), in: world.drive, by: ada))
+            SetGrant(.viewer, to: user("bob"), on: path("Ä"), in: world.drive, by: ada))
         try world.change(
-            CreateDriveLink(PeopleTests.token(3), to: path("Ä"), in: world.drive, by: ada))
-        try world.send(SetSecondFactor(self.secondFactor, of: ada))
+            CreateDriveLink(UsersTests.token(3), to: path("Ä"), in: world.drive, by: ada))
+        try world.send(SetTwoFactor(self.twoFactor, of: ada))
         try world.send(RecordAudit([self.auditEntry(by: ada)], in: world.drive))
         try world.send(RecordJob(self.job(of: ada, 5), known: Timestamp(milliseconds: 0)))
         try world.send(SetMounts([self.mount], of: ada, replacing: self.noMounts))
@@ -308,9 +308,9 @@ enum DriveSamples {
         let changes = ItemChangesQuery(
             below: path(""), since: VersionID(rawValue: 0), in: world.drive, for: ada, limit: 1)
         let all =
-            queries.filter { $0.query is PersonQuery || $0.query is PeopleQuery } + [
-                AnyQuery(PersonSessionQuery(PeopleTests.token(1), in: ada.slot)),
-                AnyQuery(PersonSessionsQuery(of: ada)),
+            queries.filter { $0.query is UserQuery || $0.query is UsersQuery } + [
+                AnyQuery(UserSessionQuery(UsersTests.token(1), in: ada.slot)),
+                AnyQuery(UserSessionsQuery(of: ada)),
                 AnyQuery(ItemQuery(path("Ä/b"), in: world.drive, for: ada, withManifest: true)),
                 AnyQuery(ChildrenQuery(of: path("Ä"), in: world.drive, for: ada)),
                 AnyQuery(PathsQuery(ListObjects(bucket: world.drive), for: ada)),
@@ -323,18 +323,18 @@ enum DriveSamples {
                         limit: 1)),
                 AnyQuery(GrantsQuery(on: nil, in: world.drive, for: ada)),
                 AnyQuery(SharesQuery(with: ada)),
-                AnyQuery(DriveLinkQuery(PeopleTests.token(3), in: ada.slot)),
+                AnyQuery(DriveLinkQuery(UsersTests.token(3), in: ada.slot)),
                 AnyQuery(DriveLinksQuery(to: path("Ä"), in: world.drive, for: ada)),
                 AnyQuery(AllDriveLinksQuery(in: world.drive, for: ada)),
                 AnyQuery(NestedLinksQuery(below: DriveItem(.root, in: world.drive), for: ada)),
-                AnyQuery(SecondFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
+                AnyQuery(TwoFactorQuery(of: ada)), AnyQuery(TeamsQuery()),
                 AnyQuery(JobsQuery(of: ada)), AnyQuery(MountsQuery(of: ada)),
                 AnyQuery(FilesQuery(in: .root, of: world.drive, for: ada)),
                 AnyQuery(RoomQuery(for: 5, at: path("x"), in: world.drive, by: ada)),
                 AnyQuery(FileUploadQuery(UploadName(bucket: world.drive, id: upload.id))),
                 AnyQuery(FileUploadsQuery(of: ada, in: world.drive)),
                 AnyQuery(AuditQuery(of: world.drive, for: ada, limit: 1)),
-                AnyQuery(PictureQuery(of: path("Ä/b"), in: world.drive, for: ada)),
+                AnyQuery(ThumbnailQuery(of: path("Ä/b"), in: world.drive, for: ada)),
             ]
         return try all.map { query in
             let answer = try world.group.view.answer(query)

@@ -95,7 +95,7 @@ import Wire
         let deletes = paths.dropFirst().map { AnyCommand(world.delete($0)) }
         try world.group.apply((puts + deletes).map { world.group.command($0) })
         try world.change(world.delete(path("a")))
-        let bob = person("bob")
+        let bob = user("bob")
         #expect(try world.send(EmptyTrash(of: world.drive, by: bob)) == .noSuchBucket)
         var commands = 1
         while try world.send(EmptyTrash(of: world.drive, by: ada)) == .trashLeft { commands += 1 }
@@ -154,7 +154,7 @@ import Wire
     {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        let bob = person("bob")
+        let bob = user("bob")
         #expect(try world.send(world.put(path("b"), by: bob)) == .driveRefused(.noSuchItem))
         #expect(try world.ask(ItemQuery(path("a"), in: world.drive, for: bob)) == .absent)
         let bucket = world.drive
@@ -192,7 +192,7 @@ import Wire
             ).found
         }
         #expect(try changes()?.isComplete == true)
-        world.group.pass(CatalogLimits.departureLifetime)
+        world.group.pass(CatalogLimits.itemTombstoneLifetime)
         try world.group.open(client)
         try world.endRows()
         #expect(try changes()?.isComplete == false)
@@ -230,7 +230,7 @@ import Wire
         let times = [lately, nil, lately]
         let files = zip(1..., times).map { (number: UInt64, sealed) in
             PutFiles.File(
-                NewFile(size: 100, entityTag: tag("t")),
+                NewFile(size: 100, etag: tag("t")),
                 ObjectContent(
                     .chunks([chunk(number)]), placedBy: LayoutVersion(1),
                     sealedFor: world.sealedFor, oldestSealed: sealed),

@@ -6,15 +6,15 @@ import Primitives
 import Testing
 import Wire
 
-/// A group with the drive of one person.
+/// A group with the drive of one user.
 final class DriveWorld {
     let group: CatalogGroup
-    let owner: PersonName
+    let owner: UserName
     var drive: BucketName { self.owner.drive }
     let sealedFor: VersionID
 
     init(
-        _ group: CatalogGroup = CatalogGroup(), owner: PersonName = ada, quotaBytes: UInt64? = nil
+        _ group: CatalogGroup = CatalogGroup(), owner: UserName = ada, quotaBytes: UInt64? = nil
     ) throws {
         self.group = group
         self.owner = owner
@@ -22,13 +22,13 @@ final class DriveWorld {
             try group.own([owner.slot])
             try group.open(client)
         }
-        if try group.view.people.person(owner) == nil {
-            let create = CreatePerson(
-                name: owner, isAdministrator: false, password: PeopleTests.password,
+        if try group.view.users.user(owner) == nil {
+            let create = CreateUser(
+                name: owner, isAdministrator: false, password: UsersTests.password,
                 wrappedKey: [1, 2, 3], quotaBytes: quotaBytes)
             #expect(
                 try group.apply(operation: AnyCommand(create))
-                    == .init(CreatePerson.Outcome.personCreated))
+                    == .init(CreateUser.Outcome.userCreated))
         }
         self.sealedFor = unwrap(try group.view.bucket(owner.drive)).version
     }
@@ -55,15 +55,15 @@ final class DriveWorld {
 
     func put(
         _ path: ItemPath, size: UInt64 = 3, makesFolders: Bool = false,
-        if precondition: ItemPrecondition = .none, by person: PersonName? = nil
+        if precondition: ItemPrecondition = .none, by user: UserName? = nil
     ) -> PutFile {
         PutFile(
-            NewFile(size: size, entityTag: tag("t\(size)")),
+            NewFile(size: size, etag: tag("t\(size)")),
             .object(
                 ObjectContent(
                     .inline(name: ChunkName(incarnation: 9, counter: 1), sealed: [1, 2, 3]),
                     placedBy: LayoutVersion(1), sealedFor: self.sealedFor)),
-            to: path, in: self.drive, by: person ?? self.owner,
+            to: path, in: self.drive, by: user ?? self.owner,
             missingFolders: makesFolders ? .made : .refused,
             precondition: precondition)
     }
@@ -77,14 +77,14 @@ final class DriveWorld {
     }
 
     /// The picture of a file, of three bytes.
-    func storePicture(of path: ItemPath) throws -> StorePicture {
+    func storeThumbnail(of path: ItemPath) throws -> StoreThumbnail {
         let file = unwrap(try self.item(path)?.file)
-        let picture = NewPicture(
-            size: 3, entityTag: tag("p"), contentType: "image/webp",
+        let thumbnail = NewThumbnail(
+            size: 3, etag: tag("p"), contentType: "image/webp",
             ObjectContent(
                 .inline(name: ChunkName(incarnation: 9, counter: 2), sealed: [4, 5, 6]),
                 placedBy: LayoutVersion(1), sealedFor: self.sealedFor))
-        return StorePicture(picture, of: file.head.manifest, in: self.drive)
+        return StoreThumbnail(thumbnail, of: file.head.manifest, in: self.drive)
     }
 
     func makeFolder(_ path: ItemPath, makesFolders: Bool = false) -> CreateFolder {

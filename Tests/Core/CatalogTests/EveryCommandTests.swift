@@ -9,7 +9,7 @@ import Wire
     /// The tags of all commands. They are found by reading, so that a command is met here although
     /// nobody has added it to a list.
     static let tags = (0...UInt8.max).filter { tag in
-        do throws(FormatFault) {
+        do throws(FormatError) {
             _ = try CatalogCommand(decoding: [1, 0, tag])
             return true
         } catch {
@@ -43,7 +43,7 @@ import Wire
         let nameless = unknown.map { [1, 0, $0] }
         let named = unknown.map { [1, 1] + Self.identity.encoded + [$0] }
         for bytes in nameless + named + [[], [1], [1, 0], [1, 1, 0]] {
-            #expect(throws: FormatFault.self, "\(bytes)") {
+            #expect(throws: FormatError.self, "\(bytes)") {
                 try CatalogCommand.proposer(ofEncoded: bytes)
             }
         }
@@ -53,7 +53,7 @@ import Wire
 @Suite struct EveryQueryTests {
     @Test func `the samples have every query`() {
         let tags = (0...UInt8.max).filter { tag in
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 _ = try CatalogQuery(decoding: [tag])
                 return true
             } catch {

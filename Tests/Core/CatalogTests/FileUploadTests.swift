@@ -7,11 +7,11 @@ import Wire
 
 @Suite struct FileUploadTests {
     private func open(
-        _ plan: FileUpload.Plan, _ place: ItemPath, _ world: DriveWorld, by person: PersonName = ada
+        _ plan: FileUpload.Plan, _ place: ItemPath, _ world: DriveWorld, by user: UserName = ada
     ) throws -> FileUpload {
         let outcome = try world.send(
             OpenFileUpload(
-                plan, to: place, in: world.drive, by: person, makesFolders: person != ada))
+                plan, to: place, in: world.drive, by: user, makesFolders: user != ada))
         guard case .fileUploadOpened(let upload) = outcome else {
             Issue.record("\(outcome)")
             throw DriveWorld.Refused()
@@ -29,7 +29,7 @@ import Wire
         ]
         let put = PutPart(
             upload: UploadName(bucket: world.drive, id: upload.id), number: number, size: size,
-            entityTag: tag("p\(chunk)"),
+            etag: tag("p\(chunk)"),
             source: .content(
                 ObjectContent(
                     .chunks(stored), placedBy: LayoutVersion(1),
@@ -40,11 +40,11 @@ import Wire
 
     private func complete(
         _ upload: FileUpload, revision: UInt64 = 3, to path: ItemPath? = nil,
-        by person: PersonName = ada
+        by user: UserName = ada
     ) -> CompleteFileUpload {
         CompleteFileUpload(
             upload.id, UploadTests.table([(1, 4), (2, 4), (3, 1)]), revision: revision,
-            entityTag: tag("x-3"), contentHash: nil, to: path, in: ada.drive, by: person)
+            etag: tag("x-3"), contentHash: nil, to: path, in: ada.drive, by: user)
     }
 
     private let plan = FileUpload.Plan(sizeBytes: 9, chunkBytes: 4)
@@ -99,7 +99,7 @@ import Wire
 
     @Test func `an uploader's file gets its folders when it is complete`() throws {
         let world = try DriveWorld()
-        let bob = unwrap(PersonName("bob"))
+        let bob = unwrap(UserName("bob"))
         try world.change(world.makeFolder(path("in/seen"), makesFolders: true))
         let folder = unwrap(try world.item(path("in"))).number
         try world.change(SetGrant(.uploader, to: bob, on: path("in"), in: world.drive, by: ada))

@@ -5,9 +5,9 @@ import Testing
 @Suite struct FullClusterTests {
     /// Commands that sign in, lower or revoke access, or that reading needs afterwards.
     private static let accessCommands: Set = [
-        "CreatePersonSession", "TouchPersonSession", "OpenSession", "SetMounts", "CountDownload",
+        "CreateUserSession", "TouchUserSession", "OpenSession", "SetMounts", "CountDownload",
         "SetGrant", "RecordShare", "ConfirmNotice", "HideShare", "ChangeDriveLink",
-        "SetMembership", "ListTeamMember", "ChangePerson", "SetPassword", "InvitePerson",
+        "SetMembership", "ListTeamMember", "ChangeUser", "SetPassword", "InviteUser",
         "AcceptInvitation", "SetSecondFactor", "SetAccessKeyState", "RaiseLinkEpoch",
         "HandOverDrive",
     ]

@@ -3,9 +3,9 @@ import CatalogNames
 import Primitives
 import Testing
 
-/// What a person who shares a part of a drive can't see, or do, by asking in unusual ways.
+/// What a user who shares a part of a drive can't see, or do, by asking in unusual ways.
 @Suite struct HiddenItemTests {
-    private let bob = person("bob")
+    private let bob = user("bob")
 
     private func share(
         _ folder: String, _ world: DriveWorld, as role: DriveRole = .manager
@@ -22,12 +22,12 @@ import Testing
         try world.change(world.put(path("open/a"), makesFolders: true))
         try self.share("open", world, as: .viewer)
         func search(
-            _ folder: String, as person: PersonName, from start: [SearchPlace], limit: Int
+            _ folder: String, as user: UserName, from start: [SearchPlace], limit: Int
         ) throws -> SearchPage {
             unwrap(
                 try world.ask(
                     SearchQuery(
-                        for: [], below: path(folder), in: world.drive, for: person, start: start,
+                        for: [], below: path(folder), in: world.drive, for: user, start: start,
                         limit: limit)
                 ).found)
         }
@@ -39,13 +39,13 @@ import Testing
                 == [name("a")])
 
         func changes(
-            _ folder: String, as person: PersonName, from start: [ChangePlace], limit: Int
+            _ folder: String, as user: UserName, from start: [ChangePlace], limit: Int
         ) throws -> ItemChanges {
             unwrap(
                 try world.ask(
                     ItemChangesQuery(
                         below: path(folder), since: unwrap(try world.item(path("open"))).change,
-                        in: world.drive, for: person, start: start, limit: limit)
+                        in: world.drive, for: user, start: start, limit: limit)
                 ).found)
         }
         for number in 0..<3 { try world.change(world.put(path("secret/\(number)"), size: 5)) }
@@ -57,10 +57,10 @@ import Testing
     @Test func `a page from before a share shows no deletion from before it`() throws {
         let world = try DriveWorld()
         func changes(
-            since: VersionID, as person: PersonName, from start: [ChangePlace], limit: Int
+            since: VersionID, as user: UserName, from start: [ChangePlace], limit: Int
         ) throws -> ItemChanges {
             let query = ItemChangesQuery(
-                below: path("open"), since: since, in: world.drive, for: person, start: start,
+                below: path("open"), since: since, in: world.drive, for: user, start: start,
                 limit: limit)
             return unwrap(try world.ask(query).found)
         }
@@ -87,9 +87,9 @@ import Testing
         world.group.pass(.seconds(1))
         try world.change(world.move(path("private"), to: path("open/below/private")))
         world.group.pass(.seconds(1))
-        func versions(for person: PersonName) throws -> Int? {
+        func versions(for user: UserName) throws -> Int? {
             try world.ask(
-                FileVersionsQuery(of: ItemPath(from: draft.number), in: world.drive, for: person)
+                FileVersionsQuery(of: ItemPath(from: draft.number), in: world.drive, for: user)
             ).found?.count
         }
         #expect(try versions(for: self.bob) == 0)
@@ -149,7 +149,7 @@ import Testing
         for notice in try world.group.view.shareNotices(limit: 9) {
             try world.send(ConfirmNotice(notice))
         }
-        let token = PeopleTests.token(1)
+        let token = UsersTests.token(1)
         try world.change(CreateDriveLink(token, to: path("open"), in: world.drive, by: ada))
         let folder = try world.change(world.delete(path("open"))).item
         try world.change(PurgeItem(folder.number, in: world.drive, by: ada))

@@ -112,7 +112,7 @@ extension DriveWorld {
     }
 
     @Test func `a manager deletes the versions since their share, in pieces`() throws {
-        let (world, bob) = (try DriveWorld(), person("bob"))
+        let (world, bob) = (try DriveWorld(), user("bob"))
         try world.save("a", 7, 1)
         world.group.pass(.seconds(1))
         try world.change(SetGrant(.editor, to: bob, on: path("a"), in: world.drive, by: ada))
@@ -188,10 +188,10 @@ extension DriveWorld {
         case "version": try world.save("new", 2)
         case "share":
             try world.change(
-                SetGrant(.viewer, to: person("bob"), on: path("new"), in: world.drive, by: ada))
+                SetGrant(.viewer, to: user("bob"), on: path("new"), in: world.drive, by: ada))
         case "link":
             try world.change(
-                CreateDriveLink(PeopleTests.token(1), to: path("new"), in: world.drive, by: ada))
+                CreateDriveLink(UsersTests.token(1), to: path("new"), in: world.drive, by: ada))
         default: try world.pass(days: 1)
         }
         let saved = try world.change(world.move(path("new"), to: path("doc"), replaces: true))
@@ -202,7 +202,7 @@ extension DriveWorld {
 
     @Test(arguments: ["other name", "too late", "other user"])
     func `a new file doesn't take over one that was renamed on purpose`(how: String) throws {
-        let (world, bob) = (try DriveWorld(), person("bob"))
+        let (world, bob) = (try DriveWorld(), user("bob"))
         try world.change(SetGrant(.editor, to: bob, on: path(""), in: world.drive, by: ada))
         let original = try world.change(world.put(path("doc"))).item
         let name = how == "other name" ? "doc.old" : "doc~"
@@ -216,7 +216,7 @@ extension DriveWorld {
 @Suite struct MoveBetweenDrivesTests {
     @Test func `an imported version is stored once, and only its former readers see it`() throws {
         let (source, target) = (try DriveWorld(), try DriveWorld(quotaBytes: 6))
-        let (bob, eve, team) = (person("bob"), person("eve"), person("crew"))
+        let (bob, eve, team) = (user("bob"), user("eve"), user("crew"))
         try source.save("d/a", 1, 2)
         source.group.pass(.seconds(1))
         try source.change(SetGrant(.viewer, to: team, on: path("d"), in: source.drive, by: ada))
@@ -259,12 +259,12 @@ extension DriveWorld {
             try world.save(name, 1)
             try world.change(
                 CreateDriveLink(
-                    PeopleTests.token(UInt8(number)), to: path(name), in: world.drive, by: ada))
+                    UsersTests.token(UInt8(number)), to: path(name), in: world.drive, by: ada))
         }
         let moved = DriveItem(unwrap(try world.item(path("moved"))).number, in: world.drive)
         #expect(try world.send(RevokeNestedLinks(below: moved, by: ada)) == .forbidden)
         try world.change(world.delete(path("moved")))
-        #expect(try world.send(RevokeNestedLinks(below: moved, by: person("bob"))) == .forbidden)
+        #expect(try world.send(RevokeNestedLinks(below: moved, by: user("bob"))) == .forbidden)
         var (start, pages) = ([UInt8](), 0)
         repeat {
             let outcome = try world.send(RevokeNestedLinks(below: moved, by: ada, start: start))
@@ -273,7 +273,7 @@ extension DriveWorld {
         } while !start.isEmpty
         #expect(pages > 1)
         for number in 0..<250 {
-            let link = DriveLinkQuery(PeopleTests.token(UInt8(number)), in: ada.slot)
+            let link = DriveLinkQuery(UsersTests.token(UInt8(number)), in: ada.slot)
             #expect(try (world.ask(link).found == nil) == (number % 2 == 0))
         }
     }

@@ -61,7 +61,7 @@ import Testing
         nonisolated(unsafe) var steps = 0
         init(_ base: any OrderedReader) { self.base = base }
 
-        func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+        func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
             try self.base.get(family, key)
         }
 
@@ -77,7 +77,7 @@ import Testing
                 self.reader = reader
             }
 
-            func next() throws(StoreFault) -> KeyValue? {
+            func next() throws(StoreError) -> KeyValue? {
                 self.reader.steps += 1
                 return try self.base.next()
             }

@@ -10,7 +10,7 @@ import Testing
         unwrap(try world.ask(MountsQuery(of: ada)).found)
     }
 
-    @Test func `of two edges that change the mounts of a person one is refused`() throws {
+    @Test func `of two edges that change the mounts of a user one is refused`() throws {
         let world = try DriveWorld()
         #expect(try self.table(world) == self.none)
         let set = SetMounts([DriveSamples.mount], of: ada, replacing: self.none)

@@ -53,19 +53,19 @@ import Wire
         let commands = (0..<5).map { group.command(put("lock", tag: "t\($0)", if: .absent)) }
         let results = try group.apply(commands).results
         #expect(results.dropFirst().allSatisfy { $0 == .preconditionFailed })
-        #expect(try group.view.head(key("lock"), in: photos)?.entityTag == tag("t0"))
+        #expect(try group.view.head(key("lock"), in: photos)?.etag == tag("t0"))
     }
 
     @Test func `what is stored is what was said`() throws {
         let group = try CatalogGroup.withBucket()
         let put = PutObject(
-            bucket: photos, key: key("a"), size: 3, entityTag: tag("e"),
+            bucket: photos, key: key("a"), size: 3, etag: tag("e"),
             sha256: Array(repeating: 5, count: 32),
             checksums: [ObjectChecksum(algorithm: .crc32c, value: [1, 2, 3, 4])],
             attributes: ObjectAttributes(
                 contentType: "text/plain",
-                headers: [ObjectField(name: "cache-control", value: "no-cache")],
-                metadata: [ObjectField(name: "mtime", value: "1.5")]),
+                headers: [ObjectHeader(name: "cache-control", value: "no-cache")],
+                metadata: [ObjectHeader(name: "mtime", value: "1.5")]),
             content: ObjectContent(
                 .inline(name: ChunkName(incarnation: 1, counter: 2), sealed: [9, 9]),
                 placedBy: LayoutVersion(1), sealedFor: photosVersion))
@@ -75,7 +75,7 @@ import Wire
         let head = ObjectHead(
             version: version, manifest: ManifestID(rawValue: version.rawValue),
             isInline: true, sealedFor: photosVersion, size: 3, modified: group.time,
-            entityTag: put.entityTag,
+            etag: put.etag,
             sha256: put.sha256,
             checksums: put.checksums, attributes: put.attributes)
         #expect(

@@ -52,7 +52,7 @@ struct RandomOperations {
             let content = self.content(bucket, model)
             return .putObject(
                 PutObject(
-                    bucket: bucket, key: key, size: content.size, entityTag: self.anyTag(),
+                    bucket: bucket, key: key, size: content.size, etag: self.anyTag(),
                     content: content.content, precondition: self.precondition()))
         case 13, 14:
             return .openUpload(
@@ -91,7 +91,7 @@ struct RandomOperations {
         }
     }
 
-    private mutating func anyTag() -> EntityTag { self.one(of: Self.tags) }
+    private mutating func anyTag() -> ObjectETag { self.one(of: Self.tags) }
 
     private mutating func precondition() -> ObjectPrecondition {
         self.one(
@@ -156,14 +156,14 @@ struct RandomOperations {
             let table = Self.table(of: parts.keys.sorted(), parts)
             return .putPart(
                 PutPart(
-                    upload: upload, number: number, size: table.sizeBytes, entityTag: self.anyTag(),
+                    upload: upload, number: number, size: table.sizeBytes, etag: self.anyTag(),
                     source: .upload(
                         inner.id, revision: self.revision(of: inner, model), table)))
         }
         let (content, size) = self.content(upload.bucket, model)
         return .putPart(
             PutPart(
-                upload: upload, number: number, size: size, entityTag: self.anyTag(),
+                upload: upload, number: number, size: size, etag: self.anyTag(),
                 source: .content(content)))
     }
 
@@ -188,7 +188,7 @@ struct RandomOperations {
             CompleteUpload(
                 upload: name, key: self.once(in: 20) ? self.one(of: self.keys) : key,
                 revision: self.revision(of: name, model), parts: Self.table(of: chosen, parts),
-                leftOut: leftOut, entityTag: self.anyTag(), precondition: self.precondition()))
+                leftOut: leftOut, etag: self.anyTag(), precondition: self.precondition()))
     }
 
     private static func table(

@@ -20,11 +20,11 @@ import Wire
         let digest: String
 
         init(_ line: Substring) throws {
-            let fields = line.split(separator: " ", omittingEmptySubsequences: false)
-            try #require(fields.count == 3)
-            self.group = GroupID(try #require(UInt32(fields[0])))
-            self.payload = try #require(Hex.decode(String(fields[1])))
-            self.digest = String(fields[2])
+            let headers = line.split(separator: " ", omittingEmptySubsequences: false)
+            try #require(headers.count == 3)
+            self.group = GroupID(try #require(UInt32(headers[0])))
+            self.payload = try #require(Hex.decode(String(headers[1])))
+            self.digest = String(headers[2])
         }
     }
 

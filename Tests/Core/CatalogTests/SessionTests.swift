@@ -58,7 +58,7 @@ import Testing
         let late = group.command(put("a", tag: "old"))
         try group.send(put("a", tag: "new"))
         #expect(try group.apply([late]).results == [.sessionUnknown])
-        #expect(try group.view.head(key("a"), in: photos)?.entityTag == tag("new"))
+        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("new"))
     }
 
     @Test func `the window holds 1,024 results and no more`() throws {

@@ -4,13 +4,13 @@ import Primitives
 import Testing
 
 @Suite struct SharingTests {
-    private let bob = person("bob")
+    private let bob = user("bob")
 
     private func grant(
-        _ role: DriveRole?, on path: ItemPath, _ world: DriveWorld, by person: PersonName = ada,
-        to recipient: PersonName? = nil
+        _ role: DriveRole?, on path: ItemPath, _ world: DriveWorld, by user: UserName = ada,
+        to recipient: UserName? = nil
     ) -> SetGrant {
-        SetGrant(role, to: recipient ?? self.bob, on: path, in: world.drive, by: person)
+        SetGrant(role, to: recipient ?? self.bob, on: path, in: world.drive, by: user)
     }
 
     private func find(
@@ -55,7 +55,7 @@ import Testing
         #expect(try self.find(path("secret/plans/c"), world) == .absent)
     }
 
-    @Test func `what was deleted or replaced before a person came stays hidden from them`()
+    @Test func `what was deleted or replaced before a user came stays hidden from them`()
         throws
     {
         let world = try DriveWorld()
@@ -86,7 +86,7 @@ import Testing
 
     @Test func `only managers share, and everybody may leave`() throws {
         let world = try DriveWorld()
-        let eve = person("eve")
+        let eve = user("eve")
         try world.change(world.put(path("a/b"), makesFolders: true))
         try world.change(self.grant(.editor, on: path("a"), world))
         #expect(
@@ -128,7 +128,7 @@ import Testing
         #expect(try world.send(ConfirmNotice(last)) == .noticeConfirmed)
         #expect(try world.group.view.shareNotices(limit: 9) == [])
         // Devices have a season to learn that they must remove their copies.
-        other.group.pass(CatalogLimits.departureLifetime)
+        other.group.pass(CatalogLimits.itemTombstoneLifetime)
         try other.group.open(client)
         try other.endRows()
         #expect(try shares() == [])
@@ -140,11 +140,11 @@ import Testing
         func make(_ number: UInt8, seconds: UInt32?) throws {
             try world.change(
                 CreateDriveLink(
-                    PeopleTests.token(number), to: path("a"), in: world.drive, by: ada,
+                    UsersTests.token(number), to: path("a"), in: world.drive, by: ada,
                     lifetimeSeconds: seconds))
         }
         func opens(_ number: UInt8) throws -> Bool {
-            try world.ask(DriveLinkQuery(PeopleTests.token(number), in: ada.slot)).found != nil
+            try world.ask(DriveLinkQuery(UsersTests.token(number), in: ada.slot)).found != nil
         }
         try make(1, seconds: 60)
         try make(2, seconds: nil)
@@ -154,11 +154,11 @@ import Testing
         #expect(try !opens(1) && opens(2))
         try world.endRows()
         let links = DriveLinksQuery(to: path("a"), in: world.drive, for: ada)
-        #expect(try world.ask(links).found?.map(\.token) == [PeopleTests.token(2)])
+        #expect(try world.ask(links).found?.map(\.token) == [UsersTests.token(2)])
         let all = AllDriveLinksQuery(in: world.drive, for: ada)
-        #expect(try world.ask(all).found?.map(\.token) == [PeopleTests.token(2)])
+        #expect(try world.ask(all).found?.map(\.token) == [UsersTests.token(2)])
         #expect(try world.ask(AllDriveLinksQuery(in: world.drive, for: self.bob)) == .absent)
-        let token = PeopleTests.token(2)
+        let token = UsersTests.token(2)
         #expect(
             try world.send(DeleteDriveLink(token, in: world.drive, by: self.bob)) == .noSuchLink)
         #expect(try world.send(DeleteDriveLink(token, in: world.drive, by: ada)) == .linkDeleted)
@@ -168,23 +168,23 @@ import Testing
     @Test func `a manager changes a link, and what is left out stays`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        let token = PeopleTests.token(1)
+        let token = UsersTests.token(1)
         try world.change(
             CreateDriveLink(
                 token, to: path("a"), in: world.drive, by: ada, label: "first",
-                lifetimeSeconds: 60, password: PeopleTests.password))
+                lifetimeSeconds: 60, password: UsersTests.password))
         func link() throws -> DriveLink? {
             try world.ask(DriveLinkQuery(token, in: ada.slot)).found
         }
         var changes = LinkChanges()
         changes.label = "second"
         changes.lifetimeSeconds = NewSetting.none
-        changes.mostDownloads = .value(2)
+        changes.maxDownloads = .value(2)
         let change = ChangeDriveLink(token, in: world.drive, by: ada, changes)
         let before = try #require(try link())
         try world.change(change)
         let after = try #require(try link())
-        #expect(after.label == "second" && after.ends == nil && after.terms.mostDownloads == 2)
+        #expect(after.label == "second" && after.ends == nil && after.terms.maxDownloads == 2)
         #expect(after.password == before.password && after.terms.role == before.terms.role)
 
         // The old end counts no more.
@@ -205,13 +205,13 @@ import Testing
     @Test func `only managers change a link, and only folders collect files`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        let token = PeopleTests.token(1)
+        let token = UsersTests.token(1)
         try world.change(CreateDriveLink(token, to: path("a"), in: world.drive, by: ada))
         try world.change(SetGrant(.editor, to: self.bob, on: path("a"), in: world.drive, by: ada))
         var changes = LinkChanges()
         changes.role = .uploader
-        func change(by person: PersonName) throws -> DriveOutcome {
-            try world.send(ChangeDriveLink(token, in: world.drive, by: person, changes))
+        func change(by user: UserName) throws -> DriveOutcome {
+            try world.send(ChangeDriveLink(token, in: world.drive, by: user, changes))
         }
         #expect(try change(by: self.bob) == .driveRefused(.forbidden))
         #expect(try change(by: ada) == .driveRefused(.wrongKind))

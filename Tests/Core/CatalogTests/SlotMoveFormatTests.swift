@@ -81,22 +81,22 @@ import Wire
 
     /// Rows as large as the limits of what is in them allow.
     private static func largestRows() -> [(section: SlotSection, value: [UInt8])] {
-        func fields(_ sizeBytes: Int) -> [ObjectField] {
-            let each = sizeBytes / CatalogLimits.fieldsPerObject
-            return (0..<CatalogLimits.fieldsPerObject).map { _ in
-                ObjectField(name: "n", value: String(repeating: "v", count: each - 1))
+        func headers(_ sizeBytes: Int) -> [ObjectHeader] {
+            let each = sizeBytes / CatalogLimits.headersPerObject
+            return (0..<CatalogLimits.headersPerObject).map { _ in
+                ObjectHeader(name: "n", value: String(repeating: "v", count: each - 1))
             }
         }
         func bytes(_ count: Int) -> [UInt8] { [UInt8](repeating: 7, count: count) }
         let attributes = ObjectAttributes(
             contentType: String(repeating: "t", count: CatalogLimits.contentTypeBytes),
-            headers: fields(CatalogLimits.storedHeadersBytes),
-            metadata: fields(CatalogLimits.userMetadataBytes))
+            headers: headers(CatalogLimits.storedHeadersBytes),
+            metadata: headers(CatalogLimits.userMetadataBytes))
         let checksums = [ObjectChecksum](
             repeating: ObjectChecksum(
                 algorithm: .sha256, value: bytes(CatalogLimits.checksumBytes)),
             count: CatalogLimits.checksumsPerObject)
-        let entityTag = tag(String(repeating: "e", count: CatalogLimits.entityTagBytes.upperBound))
+        let etag = tag(String(repeating: "e", count: CatalogLimits.etagBytes.upperBound))
         let longKey = key(
             String(repeating: "k", count: CatalogLimits.objectKeyBytes.upperBound))
         let chunks = [ChunkReference](
@@ -108,17 +108,17 @@ import Wire
         let version = VersionID(rawValue: 1)
         let head = ObjectHead(
             version: version, manifest: ManifestID(rawValue: 1), isInline: true,
-            sealedFor: version, size: 1, modified: time, entityTag: entityTag, sha256: bytes(32),
+            sealedFor: version, size: 1, modified: time, etag: etag, sha256: bytes(32),
             checksums: checksums, attributes: attributes)
         let upload = Upload(
             id: UploadID(rawValue: 1), key: longKey, sealedFor: version, opened: time,
             attributes: attributes,
             checksum: UploadChecksum(algorithm: .sha256, kind: .composite), isImplicit: false)
         let completed = CompletedUpload(
-            key: longKey, version: version, completed: time, size: 1, entityTag: entityTag,
+            key: longKey, version: version, completed: time, size: 1, etag: etag,
             sha256: bytes(32), checksums: checksums)
         let part = ManifestPart(
-            number: .greatest, size: 1, entityTag: entityTag, sha256: bytes(32),
+            number: .greatest, size: 1, etag: etag, sha256: bytes(32),
             checksums: checksums,
             modified: time, content: .chunks(chunks))
         // No two parts behind each other are of one size.

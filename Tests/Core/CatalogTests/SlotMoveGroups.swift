@@ -15,12 +15,12 @@ struct SlotMoveGroups {
             (0..<10_000).lazy.map { bucketName("\(word)-\($0)") }
                 .first { Self.slots.contains($0.slot) })
     }
-    static let person = unwrap(
-        (0..<10_000).lazy.compactMap { PersonName("ada-\($0)") }.first {
+    static let user = unwrap(
+        (0..<10_000).lazy.compactMap { UserName("ada-\($0)") }.first {
             Self.slots.contains($0.slot)
         })
     static let team = unwrap(
-        (0..<10_000).lazy.compactMap { PersonName("team-\($0)") }.first {
+        (0..<10_000).lazy.compactMap { UserName("team-\($0)") }.first {
             Self.slots.contains($0.slot)
         })
     static let keys = ["a", "b", "b/1", "b/2", "c"].map { key($0) }
@@ -179,46 +179,46 @@ struct SlotMoveGroups {
         try self.leaveFiles(in: "files-\(number)")
     }
 
-    /// Makes a person who is signed in, with files, versions and trash.
+    /// Makes a user who is signed in, with files, versions and trash.
     private func leaveFiles(in folder: String) throws {
-        let world = try DriveWorld(self.source, owner: Self.person)
+        let world = try DriveWorld(self.source, owner: Self.user)
         let token = unwrap(SessionToken(sha256: Array(repeating: 1, count: 32)))
         try self.source.apply(
             operation: AnyCommand(
-                CreatePersonSession(
-                    person: Self.person, token: token, label: "", lifetimeSeconds: 1_000_000,
-                    password: PeopleTests.password.sha256)))
+                CreateUserSession(
+                    user: Self.user, token: token, label: "", lifetimeSeconds: 1_000_000,
+                    password: UsersTests.password.sha256)))
         for size in 1...2 as ClosedRange<UInt64> {
             try world.change(world.put(path("\(folder)/a"), size: size, makesFolders: true))
         }
-        try world.send(world.storePicture(of: path("\(folder)/a")))
+        try world.send(world.storeThumbnail(of: path("\(folder)/a")))
         try world.change(world.put(path("\(folder)/b")))
         try world.change(world.delete(path("\(folder)/b")))
         let file = path("\(folder)/a")
         try world.change(
-            SetGrant(.viewer, to: ada, on: file, in: world.drive, by: Self.person))
+            SetGrant(.viewer, to: ada, on: file, in: world.drive, by: Self.user))
         var notice = unwrap(try self.source.view.shareNotices(limit: 1).first)
-        notice.recipient = Self.person
+        notice.recipient = Self.user
         try world.send(RecordShare(notice))
         let link = unwrap(
             SessionToken(
                 sha256: Array(folder.utf8) + Array(repeating: 1, count: 32 - folder.utf8.count)))
         try world.change(
-            CreateDriveLink(link, to: file, in: world.drive, by: Self.person))
-        try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.person))
+            CreateDriveLink(link, to: file, in: world.drive, by: Self.user))
+        try world.send(ChargeBucket(photos, sizeBytes: 1, to: Self.user))
         try world.send(CreateTeam(Self.team, wrappedKey: [1], quotaBytes: nil))
-        try world.send(SetSecondFactor(DriveSamples.secondFactor, of: Self.person))
+        try world.send(SetTwoFactor(DriveSamples.twoFactor, of: Self.user))
         let plan = FileUpload.Plan(sizeBytes: 5, chunkBytes: 4)
         try world.send(
-            OpenFileUpload(plan, to: path("\(folder)/c"), in: world.drive, by: Self.person))
+            OpenFileUpload(plan, to: path("\(folder)/c"), in: world.drive, by: Self.user))
         try world.send(
             RecordJob(
-                DriveSamples.job(of: Self.person, UInt64(folder.utf8.count)),
+                DriveSamples.job(of: Self.user, UInt64(folder.utf8.count)),
                 known: Timestamp(milliseconds: 0)))
-        let mounts = unwrap(try world.ask(MountsQuery(of: Self.person)).found)
-        try world.send(SetMounts([DriveSamples.mount], of: Self.person, replacing: mounts))
+        let mounts = unwrap(try world.ask(MountsQuery(of: Self.user)).found)
+        try world.send(SetMounts([DriveSamples.mount], of: Self.user, replacing: mounts))
         try world.send(
-            RecordAudit([DriveSamples.auditEntry(by: Self.person)], in: world.drive))
+            RecordAudit([DriveSamples.auditEntry(by: Self.user)], in: world.drive))
     }
 
     /// The kinds of the rows of slots: the family, and in the family `rows` the first byte.

@@ -5,8 +5,8 @@ import Testing
 import Wire
 
 @Suite struct TeamTests {
-    private let bob = person("bob")
-    private let design = person("design")
+    private let bob = user("bob")
+    private let design = user("design")
 
     private func member(_ role: DriveRole) -> Subject {
         var subject = Subject(self.bob)
@@ -172,13 +172,13 @@ import Wire
 
     @Test func `each code of a second factor opens one session`() throws {
         let world = try DriveWorld()
-        try world.send(SetSecondFactor(DriveSamples.secondFactor, of: ada))
-        func signIn(_ proof: SecondFactorProof?, _ number: UInt8) throws
-            -> CreatePersonSession.Outcome
+        try world.send(SetTwoFactor(DriveSamples.twoFactor, of: ada))
+        func signIn(_ proof: TwoFactorProof?, _ number: UInt8) throws
+            -> CreateUserSession.Outcome
         {
-            var create = CreatePersonSession(
-                person: ada, token: PeopleTests.token(number), label: "", lifetimeSeconds: 60,
-                password: PeopleTests.password.sha256)
+            var create = CreateUserSession(
+                user: ada, token: UsersTests.token(number), label: "", lifetimeSeconds: 60,
+                password: UsersTests.password.sha256)
             create.terms.proof = proof
             return try world.send(create)
         }
@@ -187,21 +187,21 @@ import Wire
         #expect(try signIn(.code(step: 5), 3) == .signInRefused)
         #expect(try signIn(.code(step: 4), 4) == .signInRefused)
         #expect(try signIn(.code(step: 6), 5) == .signedIn)
-        #expect(try signIn(.recoveryCode(PeopleTests.token(7)), 6) == .signedIn)
-        #expect(try signIn(.recoveryCode(PeopleTests.token(7)), 7) == .signInRefused)
+        #expect(try signIn(.recoveryCode(UsersTests.token(7)), 6) == .signedIn)
+        #expect(try signIn(.recoveryCode(UsersTests.token(7)), 7) == .signInRefused)
     }
 
     @Test func `the downloads in version 2 of a link's row still count`() throws {
         var writer = ByteWriter()
         writer.write(UInt8(2))
-        PeopleTests.token(1).encode(into: &writer)
+        UsersTests.token(1).encode(into: &writer)
         DriveItem(.root, in: ada.drive).encode(into: &writer)
         ada.encode(into: &writer)
         writer.writeString("")
         writer.write(UInt64(1))
         writer.writeRaw([0, 0])
         var terms = LinkTerms()
-        terms.mostDownloads = 1
+        terms.maxDownloads = 1
         terms.encode(into: &writer)
         writer.write(UInt32(1))
         writer.write(UInt64(77))
@@ -215,15 +215,15 @@ import Wire
     @Test func `a link ends after as many downloads as it allows`() throws {
         let world = try DriveWorld()
         try world.change(world.put(path("a")))
-        var create = CreateDriveLink(PeopleTests.token(1), to: path("a"), in: world.drive, by: ada)
-        create.terms.mostDownloads = 2
+        var create = CreateDriveLink(UsersTests.token(1), to: path("a"), in: world.drive, by: ada)
+        create.terms.maxDownloads = 2
         try world.change(create)
         func count(_ ticket: UInt64, _ step: CountDownload.Step, content: UInt64 = 7) throws -> Bool
         {
             try world.send(
                 CountDownload(
                     step, of: DownloadTicket(ticket, content: content), sizeBytes: 100,
-                    by: PeopleTests.token(1), in: ada.slot)) == .downloadCounted
+                    by: UsersTests.token(1), in: ada.slot)) == .downloadCounted
         }
         #expect(try count(1, .start(lengthBytes: 100)))
         #expect(try count(1, .resume(lengthBytes: 60)))

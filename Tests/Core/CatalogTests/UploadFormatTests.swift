@@ -154,7 +154,7 @@ import Wire
         let complete = CompleteUpload(
             upload: UploadTests.upload, key: key("u"), revision: 1,
             parts: UploadTests.table([(4, 5), (7, 5), (8, 5), (9, 4)]),
-            leftOut: UploadTests.set(leftOut), entityTag: tag("e"))
+            leftOut: UploadTests.set(leftOut), etag: tag("e"))
         let decoded = try? CompleteUpload(decoding: complete.encoded)
         #expect(decoded == (isReadable ? complete : nil))
     }

@@ -10,8 +10,8 @@ import Wire
     // What tests speak of.
 
     static let upload = UploadName(bucket: photos, id: UploadID(rawValue: 262_144))
-    static let doomed = DoomedManifest(
-        doomed: Timestamp(milliseconds: 3), bucket: photos, manifest: ManifestID(rawValue: 4))
+    static let unreferenced = UnreferencedManifest(
+        unreferenced: Timestamp(milliseconds: 3), bucket: photos, manifest: ManifestID(rawValue: 4))
     static let opened = Upload(
         id: UploadID(rawValue: 5), key: key("u"), sealedFor: VersionID(rawValue: 6),
         opened: Timestamp(milliseconds: 7), attributes: ObjectAttributes(contentType: "t"),
@@ -19,7 +19,7 @@ import Wire
     static let progress = UploadProgress(revision: 8, touched: Timestamp(milliseconds: 9))
     static let completed = CompletedUpload(
         key: key("u"), version: VersionID(rawValue: 1), completed: Timestamp(milliseconds: 2),
-        size: 3, entityTag: tag("e"), sha256: nil, checksums: [])
+        size: 3, etag: tag("e"), sha256: nil, checksums: [])
     static let parts = [
         part(2, .chunks([chunk(1)])),
         part(7, .manifest(ManifestID(rawValue: 3))),
@@ -27,7 +27,7 @@ import Wire
 
     static func part(_ number: Int, _ content: PartContent) -> ManifestPart {
         ManifestPart(
-            number: unwrap(PartNumber(number)), size: 100, entityTag: tag("p"), sha256: nil,
+            number: unwrap(PartNumber(number)), size: 100, etag: tag("p"), sha256: nil,
             checksums: [], modified: Timestamp(milliseconds: 5), content: content)
     }
 
@@ -54,7 +54,7 @@ import Wire
         .putPart(
             PutPart(
                 upload: upload, number: unwrap(PartNumber(number)),
-                size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, entityTag: tag(name),
+                size: chunks.reduce(0) { $0 + UInt64($1.plainLength) }, etag: tag(name),
                 source: .content(
                     ObjectContent(
                         .chunks(chunks), placedBy: LayoutVersion(1), sealedFor: photosVersion,
@@ -82,7 +82,7 @@ import Wire
         .completeUpload(
             CompleteUpload(
                 upload: name, key: key(text), revision: revision, parts: Self.table(parts),
-                leftOut: Self.set(leftOut), entityTag: tag("whole"), precondition: precondition))
+                leftOut: Self.set(leftOut), etag: tag("whole"), precondition: precondition))
     }
 
     private func references(_ group: CatalogGroup, _ number: UInt64) throws -> UInt64? {
@@ -107,7 +107,7 @@ import Wire
         let head = unwrap(try group.view.head(key("big"), in: photos))
         #expect(head.size == 300)
         #expect(head.attributes.contentType == "video/mp4")
-        #expect(head.entityTag == tag("whole"))
+        #expect(head.etag == tag("whole"))
         #expect(
             try group.chunks(of: head.manifest, in: photos) == [chunk(1), chunk(2), chunk(3)])
         #expect(try group.view.uploads(ListUploads(bucket: photos)).entries.isEmpty)
@@ -169,16 +169,16 @@ import Wire
         }
         try group.send(
             self.complete(name, revision: 40, [(40, 100)], leftOut: Array(1...39)))
-        let doomed = unwrap(try group.view.doomedManifests(before: group.time, limit: 5).first)
+        let unreferenced = unwrap(try group.view.unreferencedManifests(before: group.time, limit: 5).first)
         #expect(
-            try group.apply(operation: .sweepManifest(doomed)) == .manifestSwept(isDone: false))
+            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: false))
         #expect(try self.references(group, 16) == 0)
         #expect(try self.references(group, 17) == 1)
         try group.sweep()
         #expect(try self.references(group, 39) == 0)
         #expect(try self.references(group, 40) == 1)
         #expect(
-            try group.apply(operation: .sweepManifest(doomed)) == .manifestSwept(isDone: true))
+            try group.apply(operation: .sweepManifest(unreferenced)) == .manifestSwept(isDone: true))
     }
 
     @Test func `an object in parts goes in one step, and its parts afterwards`() throws {
@@ -191,7 +191,7 @@ import Wire
         let head = unwrap(try group.view.head(key("big"), in: photos))
         try group.send(copy("big", head.version, to: "other"))
         try group.send(delete("big"))
-        #expect(try group.view.doomedManifests(before: group.time, limit: 5).isEmpty)
+        #expect(try group.view.unreferencedManifests(before: group.time, limit: 5).isEmpty)
         try group.send(put("other"))
         #expect(try group.view.manifest(head.manifest, in: photos) == nil)
         #expect(try self.references(group, 40) == 1)
@@ -220,7 +220,7 @@ import Wire
                 == .completedUpload(
                     CompletedUpload(
                         key: key("big"), version: version, completed: time, size: 100,
-                        entityTag: tag("whole"), sha256: nil, checksums: [])))
+                        etag: tag("whole"), sha256: nil, checksums: [])))
         #expect(try group.send(Self.putPart(name, 2, [chunk(2)])) == .noSuchUpload)
         group.pass(CatalogLimits.completedUploadLifetime)
         try group.open(client)
@@ -259,7 +259,7 @@ import Wire
         func put(into outer: UploadName, _ id: UploadID, revision: UInt64) -> CatalogOperation {
             .putPart(
                 PutPart(
-                    upload: outer, number: .least, size: 200, entityTag: tag("p"),
+                    upload: outer, number: .least, size: 200, etag: tag("p"),
                     source: .upload(id, revision: revision, Self.table([(1, 100), (2, 100)]))))
         }
         #expect(
@@ -357,7 +357,7 @@ import Wire
         func put(_ text: String, _ deduplication: Deduplication) -> CatalogOperation {
             .putObject(
                 PutObject(
-                    bucket: photos, key: key(text), size: 100, entityTag: tag("e"),
+                    bucket: photos, key: key(text), size: 100, etag: tag("e"),
                     content: ObjectContent(
                         .chunks([chunk(1)]), placedBy: LayoutVersion(1), sealedFor: photosVersion,
                         oldestSealed: lately,

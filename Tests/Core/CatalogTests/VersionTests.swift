@@ -32,12 +32,12 @@ import Testing
     /// By key and the latest first; a delete marker has no tag.
     private static func listed(
         _ group: CatalogGroup
-    ) throws -> [(name: VersionName, tag: EntityTag?)] {
+    ) throws -> [(name: VersionName, tag: ObjectETag?)] {
         try group.view.versions(ListVersions(bucket: photos)).entries.map { version in
             guard case .object(let object) = version.content else {
                 return (VersionName(of: version.id), nil)
             }
-            return (VersionName(of: version.id), object.entityTag)
+            return (VersionName(of: version.id), object.etag)
         }
     }
 
@@ -78,7 +78,7 @@ import Testing
         #expect(VersionName(of: marker) == .null)
         #expect(try Self.listed(group).map(\.tag) == [nil, tag("t1")])
         #expect(try group.send(Self.remove("a", .null)) == .versionDeleted(wasMarker: true))
-        #expect(try group.view.head(key("a"), in: photos)?.entityTag == tag("t1"))
+        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t1"))
         #expect(try Self.listed(group).map(\.name) == [first])
     }
 
@@ -86,10 +86,10 @@ import Testing
         let group = try Self.keeping()
         let names = try (1...3).map { try Self.name(group.send(put("a", tag: "t\($0)"))) }
         #expect(try group.send(Self.remove("a", names[1])) == .versionDeleted(wasMarker: false))
-        #expect(try group.view.head(key("a"), in: photos)?.entityTag == tag("t3"))
+        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t3"))
         let applied = try group.apply([group.command(Self.remove("a", names[2]))])
         #expect(applied.invalidations == [.object(photos, key("a"))])
-        #expect(try group.view.head(key("a"), in: photos)?.entityTag == tag("t1"))
+        #expect(try group.view.head(key("a"), in: photos)?.etag == tag("t1"))
         #expect(try Self.listed(group).map(\.name) == [names[0]])
     }
 

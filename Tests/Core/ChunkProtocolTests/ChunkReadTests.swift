@@ -10,7 +10,7 @@ import Testing
         ChunkRead.Ask(NodeID(node), frames)
     }
 
-    private func bad(_ frames: Int...) -> [(frame: Int, fault: ChunkFault)] {
+    private func bad(_ frames: Int...) -> [(frame: Int, error: ChunkError)] {
         frames.map { ($0, .notAuthentic(self.name, frame: $0)) }
     }
 
@@ -86,8 +86,8 @@ import Testing
         _ = read.start()
         #expect(read.answered(by: NodeID(1), bad: self.bad(1)) == self.ask(2, 1..<2))
         #expect(read.answered(by: NodeID(2), bad: self.bad(1)) == nil)
-        let fault = ChunkFault.notAuthentic(self.name, frame: 1)
-        #expect(read.outcome == .unreadable([NodeID(1): fault, NodeID(2): fault]))
+        let error = ChunkError.notAuthentic(self.name, frame: 1)
+        #expect(read.outcome == .unreadable([NodeID(1): error, NodeID(2): error]))
     }
 
     @Test func `a node that cannot be reached is not filed for repair`() {
@@ -201,7 +201,7 @@ import Testing
             budget.readBegan()
             if budget.takeHedge() { hedges += 1 }
         }
-        #expect(hedges == 50 + HedgeBudget.mostSaved)
+        #expect(hedges == 50 + HedgeBudget.maxSaved)
     }
 
     @Test func `a quiet time saves up no more than the named number`() {
@@ -209,6 +209,6 @@ import Testing
         for _ in 0..<10_000 { budget.readBegan() }
         var hedges = 0
         while budget.takeHedge() { hedges += 1 }
-        #expect(hedges == HedgeBudget.mostSaved)
+        #expect(hedges == HedgeBudget.maxSaved)
     }
 }

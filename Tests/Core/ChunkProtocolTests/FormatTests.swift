@@ -11,7 +11,7 @@ import Wire
     func `frames and tags add up`(plain: Int, frames: Int, sealed: Int) throws {
         let layout = try #require(SealedLayout(plainBytes: plain))
         #expect(layout.frameCount == frames)
-        #expect(layout.mostSealedBytes == sealed)
+        #expect(layout.maxSealedBytes == sealed)
     }
 
     @Test(arguments: [-1, 0, (16 << 20) + 1])
@@ -57,7 +57,7 @@ import Wire
     func `a length that no sealed frame has is refused`(length: UInt32) {
         var writer = ByteWriter()
         SealedFrame(sealedBytes: length, checksum: 7).encode(into: &writer)
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             var reader = ByteReader(writer.bytes)
             _ = try SealedFrame(from: &reader)
         }
@@ -88,10 +88,10 @@ import Wire
         let header = SegmentFormat.header(of: self.record, segment: 3, offset: 8192)[...]
         #expect(
             try SegmentFormat.readHeader(header, segment: 3, offset: 8192) == .chunk(self.record))
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             try SegmentFormat.readHeader(header, segment: 4, offset: 8192)
         }
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             try SegmentFormat.readHeader(header, segment: 3, offset: 4096)
         }
     }
@@ -126,9 +126,9 @@ import Wire
         let record = SegmentFormat.record(of: tombstones, segment: 5, offset: 4096)[...]
         #expect(
             try SegmentFormat.readHeader(
-                record.prefix(SegmentFormat.mostHeaderBytes), segment: 5, offset: 4096)
+                record.prefix(SegmentFormat.maxHeaderBytes), segment: 5, offset: 4096)
                 == .tombstones(tombstones))
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             try SegmentFormat.readHeader(record, segment: 5, offset: 0)
         }
     }
@@ -144,11 +144,11 @@ import Wire
             for bit in 0..<8 {
                 var damaged = header
                 damaged[position] ^= 1 << bit
-                #expect(throws: FormatFault.self) {
+                #expect(throws: FormatError.self) {
                     try SegmentFormat.readHeader(damaged[...], segment: 3, offset: 0)
                 }
             }
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try SegmentFormat.readHeader(header[..<position], segment: 3, offset: 0)
             }
         }
@@ -157,7 +157,7 @@ import Wire
             let noise = (0..<Int.random(in: 0..<80, using: &random)).map { _ in
                 UInt8.random(in: 0...255, using: &random)
             }
-            #expect(throws: FormatFault.self) {
+            #expect(throws: FormatError.self) {
                 try SegmentFormat.readHeader(noise[...], segment: 3, offset: 0)
             }
         }
@@ -209,7 +209,7 @@ import Wire
         let put = PutChunkRequest(
             name: self.name, slot: Slot(rawValue: 0),
             frames: [SealedFrame](repeating: frame, count: count))
-        #expect(throws: FormatFault.self) { try PutChunkRequest(decoding: put.encoded) }
+        #expect(throws: FormatError.self) { try PutChunkRequest(decoding: put.encoded) }
     }
 
     @Test func `no bytes make a message's reader trap`() {
@@ -224,13 +224,13 @@ import Wire
             let position = Int.random(in: bytes.indices, using: &random)
             bytes[position] ^= UInt8.random(in: 1...255, using: &random)
             if round % 3 == 0 { bytes.removeLast(Int.random(in: bytes.indices, using: &random)) }
-            do throws(FormatFault) { _ = try PutChunkRequest(decoding: bytes) } catch {}
-            do throws(FormatFault) { _ = try ReadChunkAnswer(decoding: bytes) } catch {}
+            do throws(FormatError) { _ = try PutChunkRequest(decoding: bytes) } catch {}
+            do throws(FormatError) { _ = try ReadChunkAnswer(decoding: bytes) } catch {}
         }
     }
 
     @Test func `frames beyond the largest chunk are refused`() {
         let read = ReadChunkRequest(name: self.name, frames: 250..<300)
-        #expect(throws: FormatFault.self) { try ReadChunkRequest(decoding: read.encoded) }
+        #expect(throws: FormatError.self) { try ReadChunkRequest(decoding: read.encoded) }
     }
 }

@@ -36,7 +36,7 @@ struct ConfigurationTests {
             #expect(read.encoded == bytes, "one form for each configuration")
         }
         let learningVoter = Configuration(voters: Self.nodes(1), learners: Self.nodes(1))
-        #expect(throws: FormatFault.self) { try Configuration(decoding: learningVoter.encoded) }
+        #expect(throws: FormatError.self) { try Configuration(decoding: learningVoter.encoded) }
     }
 
     @Test func `an entry with a configuration that no group can have is refused`() throws {
@@ -46,7 +46,7 @@ struct ConfigurationTests {
         var writer = ByteWriter()
         entry.encode(into: &writer)
         let bytes = writer.bytes
-        #expect(throws: FormatFault.self) {
+        #expect(throws: FormatError.self) {
             var reader = ByteReader(bytes[...])
             _ = try Entry(at: entry.index, from: &reader)
         }

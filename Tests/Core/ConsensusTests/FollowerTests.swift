@@ -192,14 +192,14 @@ struct FollowerTests {
         let other = Bench.entries([1], text: "other")[0]
         bench.append([], after: other.anchor, term: 1)
         let ours = Bench.entries([1])[0]
-        let fault = ReplicaFault.diverged(
+        let error = ReplicaError.diverged(
             at: ours.position, peer: NodeID(2), ours: ours.chain, theirs: other.chain)
         let effects = bench.replica.drain()
-        #expect(effects.faults == [fault])
+        #expect(effects.faults == [error])
         #expect(effects.allMessages.isEmpty)
 
         bench.append([other], term: 1)
-        #expect(bench.replica.drain().faults == [fault])
+        #expect(bench.replica.drain().faults == [error])
     }
 
     @Test func `entries that do not follow one another are not taken`() {

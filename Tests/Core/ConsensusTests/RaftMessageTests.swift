@@ -110,7 +110,7 @@ struct RaftMessageTests {
     ])
     func `bytes that no replica writes are refused`(hex: String) throws {
         let bytes = try #require(Hex.decode(hex))
-        #expect(throws: FormatFault.self) { try RaftMessage(decoding: bytes) }
+        #expect(throws: FormatError.self) { try RaftMessage(decoding: bytes) }
     }
 
     @Test func `mutated and random bytes are read or refused, and what is read is written back`() {

@@ -293,7 +293,7 @@ final class ScriptedCluster {
             self.note(id, "is offered \(offered.offer.anchor) by \(offered.from)")
             self.nodes[at].offered.append(offered.offer)
         }
-        for fault in effects.faults { self.note(id, "FAULT \(fault)") }
+        for error in effects.faults { self.note(id, "FAULT \(error)") }
         return true
     }
 

@@ -12,7 +12,7 @@ extension SimulatedGroup {
         case sentBeforePersisted(NodeID, String)
         case staleRead(LogIndex, after: LogIndex)
         case appliedOutOfOrder(NodeID)
-        case fault(NodeID, String)
+        case error(NodeID, String)
         case boundPassed(NodeID, String)
         case notConverged(String)
     }

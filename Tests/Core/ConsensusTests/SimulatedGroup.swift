@@ -288,8 +288,8 @@ struct SimulatedGroup {
     mutating func drain(_ at: Int) throws(Broken) {
         let id = self.nodes[at].id
         let effects = self.nodes[at].replica.drain()
-        if let fault = effects.faults.first, self.damage != .forgotten {
-            throw .fault(id, "\(fault)")
+        if let error = effects.faults.first, self.damage != .forgotten {
+            throw .error(id, "\(error)")
         }
         for outgoing in effects.heartbeats + effects.messages { try self.send(outgoing, at) }
         if let write = effects.write {

@@ -6,9 +6,9 @@ import Testing
 struct SimulationTests {
     /// What fits in two seconds or three.
     #if DEBUG
-    private static let usualSeeds: UInt64 = 30
+    private static let defaultSeeds: UInt64 = 30
     #else
-    private static let usualSeeds: UInt64 = 300
+    private static let defaultSeeds: UInt64 = 300
     #endif
 
     private static func number(_ name: String, otherwise: UInt64) -> UInt64 {
@@ -20,7 +20,7 @@ struct SimulationTests {
         nodes: Int
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
-        let count = Self.number("SEEDS", otherwise: Self.usualSeeds)
+        let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
         var marks = SimulatedGroup.Marks()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes)
@@ -33,7 +33,7 @@ struct SimulationTests {
             }
             marks = marks + group.marks
         }
-        if count != Self.usualSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
+        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
 
         // The rare paths must still be reached, or the run says nothing about them.
         #expect(marks.leaders > Int(count))
@@ -53,7 +53,7 @@ struct SimulationTests {
         voters: Int
     ) throws {
         let first = Self.number("FIRST_SEED", otherwise: 1)
-        let count = Self.number("SEEDS", otherwise: Self.usualSeeds)
+        let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
         var marks = SimulatedGroup.Marks()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: voters, spares: 6 - voters)
@@ -66,7 +66,7 @@ struct SimulationTests {
             }
             marks = marks + group.marks
         }
-        if count != Self.usualSeeds { print("from \(voters) voters, \(count) seeds: \(marks)") }
+        if count != Self.defaultSeeds { print("from \(voters) voters, \(count) seeds: \(marks)") }
 
         #expect(marks.changes > Int(count) / 3)
         #expect(marks.leaders > Int(count))
@@ -85,7 +85,7 @@ struct SimulationTests {
         let marks = try Self.run(nodes: nodes, damage: .minority) {
             (group: inout SimulatedGroup) throws(SimulatedGroup.Broken) in try group.heal()
         }
-        let count = Int(Self.number("SEEDS", otherwise: Self.usualSeeds))
+        let count = Int(Self.number("SEEDS", otherwise: Self.defaultSeeds))
         #expect(marks.damages > count / 2)
         #expect(marks.recoveries > count / 2)
         #expect(marks.commits > count * 10)
@@ -96,7 +96,7 @@ struct SimulationTests {
         nodes: Int
     ) throws {
         let marks = try Self.run(nodes: nodes, damage: .anywhere) { _ in }
-        #expect(marks.damages > Int(Self.number("SEEDS", otherwise: Self.usualSeeds)))
+        #expect(marks.damages > Int(Self.number("SEEDS", otherwise: Self.defaultSeeds)))
         #expect(marks.recoveries > 0)
     }
 
@@ -111,7 +111,7 @@ struct SimulationTests {
                 switch error {
                 case .leaderLacksCommitted, .committedDiffers: return true
                 case .twoLeaders, .committedWithoutMajority, .termWentBack, .sentBeforePersisted,
-                    .staleRead, .appliedOutOfOrder, .fault, .boundPassed, .notConverged:
+                    .staleRead, .appliedOutOfOrder, .error, .boundPassed, .notConverged:
                     return false
                 }
             }
@@ -124,7 +124,7 @@ struct SimulationTests {
         then finish: (inout SimulatedGroup) throws(SimulatedGroup.Broken) -> Void
     ) throws -> SimulatedGroup.Marks {
         let first = Self.number("FIRST_SEED", otherwise: 1)
-        let count = Self.number("SEEDS", otherwise: Self.usualSeeds)
+        let count = Self.number("SEEDS", otherwise: Self.defaultSeeds)
         var marks = SimulatedGroup.Marks()
         for seed in first..<first + count {
             var group = SimulatedGroup(seed: seed, nodes: nodes, damage: damage)
@@ -137,7 +137,7 @@ struct SimulationTests {
             }
             marks = marks + group.marks
         }
-        if count != Self.usualSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
+        if count != Self.defaultSeeds { print("\(nodes) nodes, \(count) seeds: \(marks)") }
         return marks
     }
 

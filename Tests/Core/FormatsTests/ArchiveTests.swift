@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Foundation
 import Primitives
 import Testing
@@ -127,7 +127,7 @@ import Testing
         var block = TarWriter.header(of: ArchiveEntry("a", .file))
         block[place] ^= 1
         var reader = TarReader()
-        #expect(throws: TarReader.Fault.self) { try reader.read(header: block) }
+        #expect(throws: TarReader.Failure.self) { try reader.read(header: block) }
     }
 
     @Test(

@@ -1,9 +1,9 @@
-import Documents
+import Formats
 import Primitives
 import Testing
 
 @Suite struct XMLTests {
-    private static func read(_ text: String) throws(XMLElement.Fault) -> XMLElement {
+    private static func read(_ text: String) throws(XMLElement.Failure) -> XMLElement {
         try XMLElement.read(Array(text.utf8))
     }
 
@@ -35,16 +35,16 @@ import Testing
         "<a>&#0;</a>", "<a>&#x110000;</a>", "<a", "<a b='", "<!-- <a/>",
     ])
     func `what is malformed is refused`(text: String) {
-        #expect(throws: XMLElement.Fault.self) { try Self.read(text) }
+        #expect(throws: XMLElement.Failure.self) { try Self.read(text) }
     }
 
     @Test func `elements are bounded in depth and number`() {
         let deep = String(repeating: "<a>", count: 100_000)
-        #expect(throws: XMLElement.Fault.tooDeep(limit: XMLElement.depthLimit)) {
+        #expect(throws: XMLElement.Failure.tooDeep(limit: XMLElement.depthLimit)) {
             try Self.read(deep)
         }
         let wide = Array("<a>\(String(repeating: "<b/>", count: 10))</a>".utf8)
-        #expect(throws: XMLElement.Fault.tooManyElements(limit: 10)) {
+        #expect(throws: XMLElement.Failure.tooManyElements(limit: 10)) {
             try XMLElement.read(wide, elementLimit: 10)
         }
     }
@@ -52,13 +52,13 @@ import Testing
     @Test func `names, namespaces, attributes and text nodes are bounded`() throws {
         let long = String(repeating: "n", count: XMLElement.maxNameBytes + 1)
         for document in ["<\(long)/>", "<a xmlns='\(long)'/>", "<a xmlns:b='\(long)'/>"] {
-            #expect(throws: XMLElement.Fault.nameTooLong(limit: XMLElement.maxNameBytes)) {
+            #expect(throws: XMLElement.Failure.nameTooLong(limit: XMLElement.maxNameBytes)) {
                 try Self.read(document)
             }
         }
         for prefix in ["a", "xmlns:a"] {
             let attributes = (0...XMLElement.maxAttributes).map { "\(prefix)\($0)='x'" }
-            #expect(throws: XMLElement.Fault.tooManyAttributes(limit: XMLElement.maxAttributes)) {
+            #expect(throws: XMLElement.Failure.tooManyAttributes(limit: XMLElement.maxAttributes)) {
                 try Self.read("<a \(attributes.joined(separator: " "))/>")
             }
         }

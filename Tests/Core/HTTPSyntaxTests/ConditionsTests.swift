@@ -47,18 +47,18 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
             lastModified: Timestamp(milliseconds: 784_111_777_400))
     }
 
-    private func conditions(_ fields: String) -> Conditions? {
-        let lines = fields.isEmpty ? "" : fields + "\r\n"
+    private func conditions(_ headers: String) -> Conditions? {
+        let lines = headers.isEmpty ? "" : headers + "\r\n"
         return requestHead("GET / HTTP/1.1\r\nHost: a\r\n\(lines)\r\n").flatMap {
-            Conditions($0.fields)
+            Conditions($0.headers)
         }
     }
 
     @Test(arguments: table)
     func `conditions are judged in the order of the standard`(
-        fields: String, method: Method, exists: Bool, verdict: Conditions.Verdict
+        headers: String, method: Method, exists: Bool, verdict: Conditions.Verdict
     ) throws {
-        let conditions = try #require(self.conditions(fields))
+        let conditions = try #require(self.conditions(headers))
         #expect(conditions.verdict(for: method, current: exists ? self.current : nil) == verdict)
     }
 
@@ -72,10 +72,10 @@ private let table: [(String, Method, Bool, Conditions.Verdict)] = [
         ("If-Range: W/\"a\"", false), ("If-Range: \(same)", false), ("If-Range: \(before)", false),
         ("If-Range: \"a", false),
     ])
-    func `a range counts only for the state that it was meant for`(fields: String, counts: Bool)
+    func `a range counts only for the state that it was meant for`(headers: String, counts: Bool)
         throws
     {
-        let conditions = try #require(self.conditions(fields))
+        let conditions = try #require(self.conditions(headers))
         #expect(conditions.honoursRange(current: self.current) == counts)
     }
 }

@@ -5,10 +5,10 @@ import Testing
 @Suite struct OutgoingHeadTests {
     @Test func `a response is written as it is read`() throws {
         var response = OutgoingResponse(.partialContent)
-        try response.fields.add("Server", "holdfast")
-        response.fields.add(ContentRange.bytes(0..<5, size: 10))
-        response.fields.add(etag: try #require(ETag("abc")))
-        response.fields.add("Age", number: 7)
+        try response.headers.add("Server", "holdfast")
+        response.headers.add(ContentRange.bytes(0..<5, size: 10))
+        response.headers.add(etag: try #require(ETag("abc")))
+        response.headers.add("Age", number: 7)
         var output: [UInt8] = []
         let date = Array(HTTPDate.text(Timestamp(milliseconds: 784_111_777_000)).utf8)
         response.append(to: &output, date: date, framing: .length(5), connection: .close)
@@ -27,12 +27,12 @@ import Testing
         #expect(head.status == .partialContent)
         #expect(head.framing == .length(5))
         #expect(!head.keepsAlive)
-        #expect(head.fields.text("etag") == "\"abc\"")
+        #expect(head.headers.text("etag") == "\"abc\"")
     }
 
     @Test func `a request is written as it is read`() throws {
         var request = try OutgoingRequest(.put, target: "/b/k%20?x=1", host: "h:80")
-        try request.fields.add("X-A", "1")
+        try request.headers.add("X-A", "1")
         var output: [UInt8] = []
         request.append(
             to: &output, framing: .chunked, connection: .implied, expectsContinue: true)
@@ -43,31 +43,31 @@ import Testing
 
     @Test(arguments: ["a\r\nX: y", "a\nb", "a\rb", "a\0b", "\u{7f}"])
     func `a value cannot write fields of its own`(value: String) {
-        var fields = FieldBlock()
-        #expect(throws: FieldFault.forbiddenByte(field: "X-A")) { try fields.add("X-A", value) }
-        #expect(fields.isEmpty)
+        var headers = HeaderBlock()
+        #expect(throws: HeaderError.forbiddenByte(field: "X-A")) { try headers.add("X-A", value) }
+        #expect(headers.isEmpty)
     }
 
     @Test(arguments: ["", "a b", "a:b", "a\r\n", "é"])
     func `a name must be a token`(name: String) {
-        var fields = FieldBlock()
-        #expect(throws: FieldFault.malformedName(name)) { try fields.add(name, "x") }
+        var headers = HeaderBlock()
+        #expect(throws: HeaderError.malformedName(name)) { try headers.add(name, "x") }
     }
 
     @Test(arguments: ["Content-Length", "transfer-encoding", "CONNECTION", "Date"])
     func `framing fields cannot be set from outside`(name: String) {
-        var fields = FieldBlock()
-        #expect(throws: FieldFault.reserved(name.lowercased())) { try fields.add(name, "x") }
+        var headers = HeaderBlock()
+        #expect(throws: HeaderError.reserved(name.lowercased())) { try headers.add(name, "x") }
     }
 
     @Test func `a target or host cannot end the request line`() {
-        #expect(throws: FieldFault.forbiddenByte(field: "target")) {
+        #expect(throws: HeaderError.forbiddenByte(field: "target")) {
             try OutgoingRequest(.get, target: "/a HTTP/1.1\r\nX: y", host: "h")
         }
-        #expect(throws: FieldFault.forbiddenByte(field: "Host")) {
+        #expect(throws: HeaderError.forbiddenByte(field: "Host")) {
             try OutgoingRequest(.get, target: "/", host: "h\r\nX: y")
         }
-        #expect(throws: FieldFault.malformedName("G T")) {
+        #expect(throws: HeaderError.malformedName("G T")) {
             try OutgoingRequest(.other("G T"), target: "/", host: "h")
         }
     }

@@ -69,12 +69,12 @@ func describe(_ head: RequestHead) -> String {
     text += head.query.map(string) ?? "-"
     text += "|\(head.host.map(string) ?? "-") 1.\(head.minorVersion) \(head.framing)"
     text += head.keepsAlive ? " keeps" : " closes"
-    for index in 0..<head.fields.count { text += describe(head.fields, index) }
+    for index in 0..<head.headers.count { text += describe(head.headers, index) }
     return text + "\n"
 }
 
-private func describe(_ fields: Fields, _ index: Int) -> String {
-    "[\(string(fields.name(at: index)))=\(string(fields.value(at: index)))]"
+private func describe(_ headers: Headers, _ index: Int) -> String {
+    "[\(string(headers.name(at: index)))=\(string(headers.value(at: index)))]"
 }
 
 func string(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }

@@ -12,8 +12,8 @@ import Testing
         #expect(string(head.path) == "/b//a/../%7e%41+b")
         #expect(head.query.map(string) == "x=%20&y")
         #expect(head.host.map(string) == "s3.example:9000")
-        #expect(head.fields.text("x-amz-meta-a") == "v 1")
-        #expect(head.fields.first(named: "X-AMZ-meta-A").map(string) == "v 1")
+        #expect(head.headers.text("x-amz-meta-a") == "v 1")
+        #expect(head.headers.first(named: "X-AMZ-meta-A").map(string) == "v 1")
         #expect(head.framing == .length(5))
         #expect(head.contentLength == 5)
         #expect(head.expectsContinue)
@@ -22,19 +22,19 @@ import Testing
 
     @Test func `names come in lower case and values untouched`() throws {
         let head = try #require(requestHead("GET / HTTP/1.1\r\nHOST: A\r\nX-Thing: MiXed\r\n\r\n"))
-        #expect(string(head.fields.name(at: 1)) == "x-thing")
-        #expect(string(head.fields.value(at: 1)) == "MiXed")
+        #expect(string(head.headers.name(at: 1)) == "x-thing")
+        #expect(string(head.headers.value(at: 1)) == "MiXed")
         #expect(head.host.map(string) == "A")
     }
 
     @Test func `fields of one name are found in order and join into one list`() throws {
         let head = try #require(
             requestHead("GET / HTTP/1.1\r\nHost: a\r\nAccept: x\r\nB: 1\r\naccept: y\r\n\r\n"))
-        #expect(head.fields.all("accept").map(string) == ["x", "y"])
-        #expect(head.fields.joined("accept").map { string($0[...]) } == "x, y")
-        #expect(head.fields.text("accept") == "x,y")
-        #expect(head.fields.joined("none") == nil)
-        #expect(!head.fields.contains("none"))
+        #expect(head.headers.all("accept").map(string) == ["x", "y"])
+        #expect(head.headers.joined("accept").map { string($0[...]) } == "x, y")
+        #expect(head.headers.text("accept") == "x,y")
+        #expect(head.headers.joined("none") == nil)
+        #expect(!head.headers.contains("none"))
     }
 
     @Test(

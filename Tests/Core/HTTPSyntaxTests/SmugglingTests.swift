@@ -52,9 +52,9 @@ private let smugglers: [(String, HTTPRefusal)] = [
 @Suite struct SmugglingTests {
     @Test(arguments: smugglers)
     func `a head on which two readers could differ is refused`(
-        fields: String, refusal expected: HTTPRefusal
+        headers: String, refusal expected: HTTPRefusal
     ) {
-        #expect(refusal("POST / HTTP/1.1\r\nHost: a\r\n\(fields)\r\n\r\nhello") == expected)
+        #expect(refusal("POST / HTTP/1.1\r\nHost: a\r\n\(headers)\r\n\r\nhello") == expected)
     }
 
     @Test(

@@ -100,10 +100,10 @@ func load(of layout: Layout) -> [NodeID: Int] {
     }
 
     @Test func `two nodes are refused, and none`() {
-        #expect(throws: LayoutFault.twoNodes) {
+        #expect(throws: LayoutError.twoNodes) {
             try LayoutBuilder.build(version: LayoutVersion(1), nodes: nodes(zones: [1, 1]))
         }
-        #expect(throws: LayoutFault.noNodes) {
+        #expect(throws: LayoutError.noNodes) {
             try LayoutBuilder.build(version: LayoutVersion(1), nodes: [])
         }
     }

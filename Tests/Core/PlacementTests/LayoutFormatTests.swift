@@ -52,7 +52,7 @@ import Wire
     }
 
     @Test func `a table that names a stranger is refused`() {
-        #expect(throws: LayoutFault.unknownNode(NodeID(9))) {
+        #expect(throws: LayoutError.unknownNode(NodeID(9))) {
             try Layout(
                 version: LayoutVersion(1), replicaCount: 1, partitionBits: 1,
                 nodes: nodes(zones: [1]), homeSets: [[NodeID(9)]], assignment: [0, 0])

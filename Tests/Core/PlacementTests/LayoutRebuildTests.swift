@@ -90,10 +90,10 @@ import Testing
         let change = try LayoutChange(from: old, to: new)
         let shares = try Self.shares(instance.after, partitionBits: 3)
         let least = try #require(
-            NaivePlacement.leastMoves(
+            NaivePlacement.minMoves(
                 from: old, to: instance.after.filter { $0.state == .active },
                 bounds: Self.bounds(of: old, shares: shares)))
-        #expect(change.leastMoves <= least)
+        #expect(change.minMoves <= least)
         #expect(change.copiesMoved <= least + 2)
     }
 
@@ -116,8 +116,8 @@ import Testing
             #expect(bounds.contains(load[node] ?? 0), "node \(node) keeps \(load[node] ?? 0)")
         }
         #expect(change.copiesMoved == NaivePlacement.copiesMoved(from: old, to: new))
-        #expect(change.leastMoves <= change.copiesMoved)
-        #expect(Double(change.copiesMoved) <= 1.25 * Double(change.leastMoves))
+        #expect(change.minMoves <= change.copiesMoved)
+        #expect(Double(change.copiesMoved) <= 1.25 * Double(change.minMoves))
         #expect(new.version == LayoutVersion(2))
     }
 
@@ -143,7 +143,7 @@ import Testing
             let next = try LayoutBuilder.rebuild(from: layout, nodes: nodes)
             let change = try LayoutChange(from: layout, to: next)
             moved += change.copiesMoved
-            least += change.leastMoves
+            least += change.minMoves
             // A share is some hundred partitions, of which two are 2 %.
             #expect(change.after.fullestByShare <= 1.025)
             #expect(change.after.homeSetCount <= Self.homeSetLimit(of: nodes))
@@ -204,7 +204,7 @@ import Testing
             version: LayoutVersion(1), nodes: nodes(zones: before), partitionBits: 8)
         let new = try LayoutBuilder.rebuild(from: old, nodes: nodes(zones: after))
         let change = try LayoutChange(from: old, to: new)
-        #expect(change.copiesMoved <= change.leastMoves + change.nodes.count * 5)
+        #expect(change.copiesMoved <= change.minMoves + change.nodes.count * 5)
     }
 
     @Test func `a change says what moves, from where and to where`() throws {
@@ -241,7 +241,7 @@ import Testing
             version: LayoutVersion(1), nodes: nodes, partitionBits: 2)
         let large = try LayoutBuilder.build(
             version: LayoutVersion(2), nodes: nodes, partitionBits: 3)
-        #expect(throws: LayoutFault.differentPartitionBits(2, 3)) {
+        #expect(throws: LayoutError.differentPartitionBits(2, 3)) {
             try LayoutChange(from: small, to: large)
         }
     }
@@ -250,7 +250,7 @@ import Testing
         let nodes = nodes(zones: [1, 1, 1])
         let layout = try LayoutBuilder.build(
             version: LayoutVersion(1), nodes: nodes, partitionBits: 2)
-        #expect(throws: LayoutFault.duplicateNode(NodeID(3))) {
+        #expect(throws: LayoutError.duplicateNode(NodeID(3))) {
             try LayoutBuilder.rebuild(from: layout, nodes: nodes + [Self.node(3, "zone-9")])
         }
     }

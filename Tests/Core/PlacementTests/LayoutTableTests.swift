@@ -75,8 +75,8 @@ import Testing
             // Within a tenth of what a new table would have, so the odds stay what they were.
             #expect(plan.after.homeSetCount <= max(size.homeSets * 11 / 10, 10))
             #expect(plan.after.oddsOfLossOfTwo == 0)
-            #expect(plan.copiesMoved >= plan.leastMoves)
-            #expect(Double(plan.copiesMoved) <= Self.movesOverLeast * Double(plan.leastMoves))
+            #expect(plan.copiesMoved >= plan.minMoves)
+            #expect(Double(plan.copiesMoved) <= Self.movesOverLeast * Double(plan.minMoves))
         }
         print(rows.joined(separator: "\n"))
     }
@@ -94,7 +94,7 @@ import Testing
         ]
         if let plan {
             cells += [
-                "\(plan.copiesMoved)", "\(plan.leastMoves)",
+                "\(plan.copiesMoved)", "\(plan.minMoves)",
                 Self.text(100 * plan.fractionMoved, decimals: 2) + " %",
             ]
         }

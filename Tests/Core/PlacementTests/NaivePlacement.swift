@@ -45,7 +45,7 @@ enum NaivePlacement {
     /// can be and every node keeps what `bounds` allow: tries every set of homes for every
     /// partition, and remembers only the loads that the partitions so far add up to (four bits a
     /// node, so at most 15 partitions).
-    static func leastMoves(
+    static func minMoves(
         from old: Layout, to active: [NodeDescriptor], bounds: [NodeID: ClosedRange<Int>]
     ) -> Int? {
         let zones = Dictionary(uniqueKeysWithValues: active.map { ($0.id, $0.zone) })

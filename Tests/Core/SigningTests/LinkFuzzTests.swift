@@ -5,11 +5,11 @@ import Testing
 
 @Suite struct LinkFuzzTests {
     @Test func `any changed character of a link makes it false`() throws {
-        let maker = try LinkMaker()
-        var policy = LinkMaker.policy()
+        let creator = try LinkCreator()
+        var policy = LinkCreator.policy()
         policy.network = IPNetwork("10.0.0.0/8")
         policy.version = [1, 2, 3]
-        let link = try #require(maker.signer.link(for: policy))
+        let link = try #require(creator.signer.link(for: policy))
         let query = Array(link.query.utf8)
         for position in query.indices {
             for flip: UInt8 in [1, 2, 4, 0x20] {
@@ -17,7 +17,7 @@ import Testing
                 changed[position] ^= flip
                 do throws(LinkRefusal) {
                     guard let read = try Link.read(rawQuery: changed) else { continue }
-                    #expect(!maker.isAuthentic(read), "flip \(flip) at \(position)")
+                    #expect(!creator.isAuthentic(read), "flip \(flip) at \(position)")
                 } catch { #expect(error == .malformed) }
             }
         }
@@ -25,8 +25,8 @@ import Testing
 
     @Test func `a signature with S plus the group's order is refused before it is verified`() throws
     {
-        let maker = try LinkMaker()
-        let link = try #require(maker.signer.link(for: LinkMaker.policy()))
+        let creator = try LinkCreator()
+        let link = try #require(creator.signer.link(for: LinkCreator.policy()))
         let order: [UInt8] = [
             0xed, 0xd3, 0xf5, 0x5c, 0x1a, 0x63, 0x12, 0x58, 0xd6, 0x9c, 0xf7, 0xa2, 0xde, 0xf9,
             0xde, 0x14, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x10,
@@ -48,7 +48,7 @@ import Testing
 
     @Test func `no bytes trap the policy's parser, and what it reads it writes again`() {
         var random = SeededGenerator(seed: 11)
-        var policy = LinkMaker.policy()
+        var policy = LinkCreator.policy()
         policy.network = IPNetwork("2001:db8::/32")
         policy.bodyLimitBytes = 7
         policy.version = [1]
@@ -62,7 +62,7 @@ import Testing
             } else {
                 SigV4FuzzTests.mutate(&bytes, using: &random)
             }
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 #expect(try LinkPolicy(decoding: bytes).encoded() == bytes)
             } catch { continue }
         }

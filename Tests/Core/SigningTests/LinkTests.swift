@@ -4,7 +4,7 @@ import Signing
 import Testing
 
 /// A maker of links, and what an edge knows of it.
-struct LinkMaker {
+struct LinkCreator {
     let signer: LinkSigner
     let publicKey: Ed25519PublicKey
 
@@ -14,7 +14,7 @@ struct LinkMaker {
         self.publicKey = try #require(Ed25519PublicKey(bytes: key.publicKeyBytes))
     }
 
-    static let epochs = LinkEpochs(bucket: Epoch(3), maker: Epoch(7))
+    static let epochs = LinkEpochs(bucket: Epoch(3), creator: Epoch(7))
 
     static func policy(
         _ path: LinkPath = .exact(Array("photos/a b.jpg".utf8)), methods: LinkMethods = .read
@@ -46,7 +46,7 @@ struct LinkMaker {
 @Suite struct LinkTests {
     /// Links are out in the world: these bytes never change.
     @Test func `format 1 of a policy has these bytes`() throws {
-        var policy = LinkMaker.policy(.prefix(Array("photos/".utf8)), methods: [.read, .write])
+        var policy = LinkCreator.policy(.prefix(Array("photos/".utf8)), methods: [.read, .write])
         #expect(
             Hex.encode(policy.encoded())
                 == "0108070605040302010900000003010700000070686f746f732f40420f000000000050500f00"
@@ -63,8 +63,8 @@ struct LinkMaker {
     }
 
     @Test func `a link's query has just this text`() throws {
-        let maker = try LinkMaker()
-        let link = try #require(maker.signer.link(for: LinkMaker.policy()))
+        let creator = try LinkCreator()
+        let link = try #require(creator.signer.link(for: LinkCreator.policy()))
         #expect(
             link.query
                 == "hf-policy=AQgHBgUEAwIBCQAAAAEADgAAAHBob3Rvcy9hIGIuanBnQEIPAAAAAABQUA8AAAAAAA"
@@ -73,39 +73,39 @@ struct LinkMaker {
     }
 
     @Test func `a link comes back from its URL as it was made`() throws {
-        let maker = try LinkMaker()
-        let link = try #require(maker.signer.link(for: LinkMaker.policy()))
+        let creator = try LinkCreator()
+        let link = try #require(creator.signer.link(for: LinkCreator.policy()))
         let read = try Link.read(rawQuery: Array("download=1&\(link.query)".utf8))
         #expect(read == link)
-        #expect(maker.isAuthentic(link))
+        #expect(creator.isAuthentic(link))
         #expect(try Link.read(rawQuery: Array("download=1".utf8)) == nil)
     }
 
     @Test func `a link opens what it names, from its beginning to its end`() throws {
-        let maker = try LinkMaker()
-        let policy = LinkMaker.policy()
-        #expect(try maker.verdict(policy) == .allowed)
-        #expect(try maker.verdict(policy, method: "HEAD") == .allowed)
-        #expect(try maker.verdict(policy, seconds: 999_940) == .allowed)
+        let creator = try LinkCreator()
+        let policy = LinkCreator.policy()
+        #expect(try creator.verdict(policy) == .allowed)
+        #expect(try creator.verdict(policy, method: "HEAD") == .allowed)
+        #expect(try creator.verdict(policy, seconds: 999_940) == .allowed)
         #expect(
-            try maker.verdict(policy, seconds: 999_939)
+            try creator.verdict(policy, seconds: 999_939)
                 == .refused(.notYetValid(fromSeconds: 1_000_000)))
-        #expect(try maker.verdict(policy, seconds: 1_003_599) == .allowed)
+        #expect(try creator.verdict(policy, seconds: 1_003_599) == .allowed)
         #expect(
-            try maker.verdict(policy, seconds: 1_003_600)
+            try creator.verdict(policy, seconds: 1_003_600)
                 == .refused(.expired(atSeconds: 1_003_600)))
     }
 
     @Test(arguments: ["PUT", "DELETE", "POST", "OPTIONS", "get", ""])
     func `a link to read does nothing else`(method: String) throws {
-        let verdict = try LinkMaker().verdict(LinkMaker.policy(), method: method)
+        let verdict = try LinkCreator().verdict(LinkCreator.policy(), method: method)
         #expect(verdict == .refused(.wrongMethod))
     }
 
     @Test func `a link to write does not read`() throws {
-        let policy = LinkMaker.policy(methods: .write)
-        #expect(try LinkMaker().verdict(policy, method: "PUT") == .allowed)
-        #expect(try LinkMaker().verdict(policy, method: "GET") == .refused(.wrongMethod))
+        let policy = LinkCreator.policy(methods: .write)
+        #expect(try LinkCreator().verdict(policy, method: "PUT") == .allowed)
+        #expect(try LinkCreator().verdict(policy, method: "GET") == .refused(.wrongMethod))
     }
 
     @Test(arguments: [
@@ -114,7 +114,7 @@ struct LinkMaker {
         "photos/a+b.jpg", "photos//a%20b.jpg",
     ])
     func `a link opens no other name`(path: String) throws {
-        #expect(try LinkMaker().verdict(LinkMaker.policy(), path: path) == .refused(.wrongPath))
+        #expect(try LinkCreator().verdict(LinkCreator.policy(), path: path) == .refused(.wrongPath))
     }
 
     @Test(arguments: [
@@ -128,48 +128,48 @@ struct LinkMaker {
     func `a prefix opens what is below it, and nothing that only seems so`(
         path: String, isOpen: Bool
     ) throws {
-        let policy = LinkMaker.policy(.prefix(Array("photos/2024/".utf8)))
+        let policy = LinkCreator.policy(.prefix(Array("photos/2024/".utf8)))
         #expect(
-            try LinkMaker().verdict(policy, path: path)
+            try LinkCreator().verdict(policy, path: path)
                 == (isOpen ? .allowed : .refused(.wrongPath)))
     }
 
     @Test func `a link is good only in its network`() throws {
-        let maker = try LinkMaker()
-        var policy = LinkMaker.policy()
+        let creator = try LinkCreator()
+        var policy = LinkCreator.policy()
         policy.network = IPNetwork("10.1.0.0/16")
-        #expect(try maker.verdict(policy, client: "10.1.255.9") == .allowed)
-        #expect(try maker.verdict(policy, client: "::ffff:10.1.2.3") == .allowed)
-        #expect(try maker.verdict(policy, client: "10.2.0.1") == .refused(.wrongNetwork))
-        #expect(try maker.verdict(policy, client: "2001:db8::1") == .refused(.wrongNetwork))
-        #expect(try maker.verdict(policy) == .refused(.wrongNetwork))
+        #expect(try creator.verdict(policy, client: "10.1.255.9") == .allowed)
+        #expect(try creator.verdict(policy, client: "::ffff:10.1.2.3") == .allowed)
+        #expect(try creator.verdict(policy, client: "10.2.0.1") == .refused(.wrongNetwork))
+        #expect(try creator.verdict(policy, client: "2001:db8::1") == .refused(.wrongNetwork))
+        #expect(try creator.verdict(policy) == .refused(.wrongNetwork))
         policy.network = IPNetwork("2001:db8::/33")
-        #expect(try maker.verdict(policy, client: "2001:db8:7fff::1") == .allowed)
-        #expect(try maker.verdict(policy, client: "2001:db8:8000::1") == .refused(.wrongNetwork))
+        #expect(try creator.verdict(policy, client: "2001:db8:7fff::1") == .allowed)
+        #expect(try creator.verdict(policy, client: "2001:db8:8000::1") == .refused(.wrongNetwork))
     }
 
     @Test func `raised epochs and the denylist withdraw links`() throws {
-        let maker = try LinkMaker()
-        let policy = LinkMaker.policy()
-        let bucket = LinkEpochs(bucket: Epoch(4), maker: Epoch(7))
-        let person = LinkEpochs(bucket: Epoch(3), maker: Epoch(8))
-        #expect(try maker.verdict(policy, epochs: bucket) == .refused(.staleEpoch))
-        #expect(try maker.verdict(policy, epochs: person) == .refused(.staleEpoch))
-        #expect(try maker.verdict(policy, isRevoked: true) == .refused(.revoked))
+        let creator = try LinkCreator()
+        let policy = LinkCreator.policy()
+        let bucket = LinkEpochs(bucket: Epoch(4), creator: Epoch(7))
+        let user = LinkEpochs(bucket: Epoch(3), creator: Epoch(8))
+        #expect(try creator.verdict(policy, epochs: bucket) == .refused(.staleEpoch))
+        #expect(try creator.verdict(policy, epochs: user) == .refused(.staleEpoch))
+        #expect(try creator.verdict(policy, isRevoked: true) == .refused(.revoked))
     }
 
     @Test func `a policy that edges would refuse is not signed`() throws {
-        let signer = try LinkMaker().signer
+        let signer = try LinkCreator().signer
         let slash: [LinkPath] = [
             .prefix(Array("photos".utf8)), .prefix(Array("photos/a".utf8)), .prefix([]),
             .prefix(Array("/".utf8)), .exact(Array("photos/".utf8)), .exact(Array("p/../x".utf8)),
             .exact(Array("photos/a".utf8) + [0]),
             .exact(Array("photos/".utf8) + [UInt8](repeating: 97, count: 1_100)),
         ]
-        for path in slash { #expect(signer.link(for: LinkMaker.policy(path)) == nil) }
-        #expect(signer.link(for: LinkMaker.policy(methods: [])) == nil)
-        #expect(signer.link(for: LinkMaker.policy(methods: LinkMethods(rawValue: 8))) == nil)
-        var backwards = LinkMaker.policy()
+        for path in slash { #expect(signer.link(for: LinkCreator.policy(path)) == nil) }
+        #expect(signer.link(for: LinkCreator.policy(methods: [])) == nil)
+        #expect(signer.link(for: LinkCreator.policy(methods: LinkMethods(rawValue: 8))) == nil)
+        var backwards = LinkCreator.policy()
         backwards.expirySeconds = backwards.notBeforeSeconds
         #expect(signer.link(for: backwards) == nil)
     }

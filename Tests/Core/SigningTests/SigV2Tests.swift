@@ -103,24 +103,24 @@ import Testing
         let key = SigV4SigningKey(
             secret: String(decoding: Self.secret, as: UTF8.self), scope: scope,
             using: OpenSSLPrimitives())
-        var fields = [
+        var headers = [
             "x-amz-algorithm": "AWS4-HMAC-SHA256",
             "x-amz-credential": "AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request",
             "x-amz-date": "20130524T000000Z",
             "x-amz-signature": Hex.encode(
                 HMACSHA256.authenticate(Array(policy.utf8), key: key.bytes)),
         ]
-        let claim = try SigV4FormClaim.read { fields[$0] }
+        let claim = try SigV4FormClaim.read { headers[$0] }
         #expect(claim.accessKey == "AKIAIOSFODNN7EXAMPLE" && claim.scope == scope)
         #expect(claim.holds(for: policy, key: key, using: OpenSSLPrimitives()))
         #expect(!claim.holds(for: policy + "A", key: key, using: OpenSSLPrimitives()))
 
-        for name in fields.keys.sorted() {
-            let kept = fields.removeValue(forKey: name)
-            #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
-            fields[name] = kept
+        for name in headers.keys.sorted() {
+            let kept = headers.removeValue(forKey: name)
+            #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { headers[$0] } }
+            headers[name] = kept
         }
-        fields["x-amz-date"] = "20130525T000000Z"
-        #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { fields[$0] } }
+        headers["x-amz-date"] = "20130525T000000Z"
+        #expect(throws: SigV4Refusal.self) { try SigV4FormClaim.read { headers[$0] } }
     }
 }

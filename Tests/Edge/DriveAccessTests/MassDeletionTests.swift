@@ -6,7 +6,7 @@ import Testing
 @Suite struct MassDeletionTests {
     /// Seconds, and how many items were deleted then. The latest come first.
     private func found(_ entries: [(Int64, UInt64)], present: UInt64) throws -> [UInt64] {
-        let ada = try #require(PersonName("ada"))
+        let ada = try #require(UserName("ada"))
         return MassDeletion.find(
             in: entries.map {
                 MassDeletion.Entry(at: Timestamp(milliseconds: $0 * 1_000), items: $1, by: ada)

@@ -31,10 +31,10 @@ import Testing
 
 @Suite struct EdgeDoorTests {
     private static func door(
-        _ target: String, _ fields: String = "", namesBucket: Bool = false
+        _ target: String, _ headers: String = "", namesBucket: Bool = false
     ) throws -> EdgeDoor {
         var parser = RequestParser()
-        let text = Array("GET \(target) HTTP/1.1\r\nHost: a\r\n\(fields)\r\n".utf8)
+        let text = Array("GET \(target) HTTP/1.1\r\nHost: a\r\n\(headers)\r\n".utf8)
         guard case .head(let head, _) = text.withUnsafeBytes({ parser.parse($0) }) else {
             throw HTTPRefusal.malformedRequestLine
         }

@@ -12,8 +12,8 @@ import Wire
     ///
     /// - Parameter pause: in milliseconds, between two requests to the same edge.
     private func served(by count: Int, perSecond: Int, pause: Int = 1) -> Int {
-        var edges = [SharedLevels](
-            repeating: SharedLevels(perSecond: Double(perSecond)), count: count)
+        var edges = [RateLimiter](
+            repeating: RateLimiter(perSecond: Double(perSecond)), count: count)
         var served = 0
         for millisecond in 0..<10_000 {
             let now = Self.instant(millisecond)
@@ -46,7 +46,7 @@ import Wire
     }
 
     @Test func `others don't hear of what a client used long ago`() {
-        var (one, other) = (SharedLevels(perSecond: 20), SharedLevels(perSecond: 20))
+        var (one, other) = (RateLimiter(perSecond: 20), RateLimiter(perSecond: 20))
         for tick in 0..<60 {
             let now = Self.instant(tick * 250)
             for _ in 0..<4 { _ = one.add(1, to: 1, at: now) }
@@ -57,7 +57,7 @@ import Wire
     }
 
     @Test func `a client that waited may go on, and others never wait`() throws {
-        var levels = SharedLevels(perSecond: 10)
+        var levels = RateLimiter(perSecond: 10)
         for _ in 0..<21 { _ = levels.add(1, to: 1, at: Self.instant(0)) }
         let answer = levels.wait(of: 1, at: Self.instant(0))
         let wait = try #require(answer)

@@ -1,15 +1,13 @@
-import FilesDoor
+import Checkout
+import FilesAPI
 import Foundation
 import HTTPSyntax
 import Testing
 
 @Suite struct RouteTests {
-    /// The operations of `ops/openapi.yaml`, as `get /v1/files/{}`.
+    /// The operations of `ops/reference/openapi.yaml`, as `get /v1/files/{}`.
     private static func described() throws -> Set<String> {
-        let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-            .deletingLastPathComponent()
-        let text = try String(
-            contentsOf: root.appending(path: "ops/openapi.yaml"), encoding: .utf8)
+        let text = try Checkout.text("ops/reference/openapi.yaml")
         var path = ""
         var operations: Set<String> = []
         for line in text.split(separator: "\n") {

@@ -14,19 +14,19 @@ import Testing
         ObjectHead(
             version: VersionID(rawValue: 1), manifest: ManifestID(rawValue: 1), isInline: true,
             sealedFor: VersionID(rawValue: 1), size: size,
-            modified: self.modified, entityTag: try #require(EntityTag(tag)), sha256: nil,
+            modified: self.modified, etag: try #require(ObjectETag(tag)), sha256: nil,
             checksums: [], attributes: ObjectAttributes())
     }
 
     private static func plan(
-        _ fields: [(String, String)], size: UInt64 = 100, _ method: String = "GET",
+        _ headers: [(String, String)], size: UInt64 = 100, _ method: String = "GET",
         ranges: RangeSupport = .single, part: Range<UInt64>? = nil
     ) throws -> ReadPlan {
-        let lines = fields.map { "\($0.0): \($0.1)\r\n" }.joined()
+        let lines = headers.map { "\($0.0): \($0.1)\r\n" }.joined()
         let head = try #require(
             parsedHead("\(method) /photos/a HTTP/1.1\r\nHost: a\r\n\(lines)\r\n"))
         return try ReadPlan(
-            head.method, head.fields, try self.object(size: size), ranges: ranges, part: part)
+            head.method, head.headers, try self.object(size: size), ranges: ranges, part: part)
     }
 
     @Test(arguments: [
@@ -52,8 +52,8 @@ import Testing
         ([("Range", "bytes=0-9"), ("If-Range", "\"abd\"")], .whole),
         ([("Range", "bytes=0-9"), ("If-Match", "\"abd\"")], .preconditionFailed),
     ])
-    func `conditions come before ranges`(fields: [(String, String)], expected: ReadPlan) throws {
-        #expect(try Self.plan(fields) == expected)
+    func `conditions come before ranges`(headers: [(String, String)], expected: ReadPlan) throws {
+        #expect(try Self.plan(headers) == expected)
     }
 
     @Test func `an empty object has no range but its last bytes, which are none`() throws {

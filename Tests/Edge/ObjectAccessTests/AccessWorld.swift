@@ -86,14 +86,14 @@ struct AccessWorld: Sendable {
 /// Gives what it has in pieces of a chosen size, and then what went wrong.
 final class FaultySource: BodySource {
     private var rest: ArraySlice<UInt8>
-    private let fault: BodyFault?
-    init(_ bytes: [UInt8], fault: BodyFault?) {
+    private let error: BodyError?
+    init(_ bytes: [UInt8], error: BodyError?) {
         self.rest = bytes[...]
-        self.fault = fault
+        self.error = error
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
-        if self.rest.isEmpty, let fault = self.fault { throw fault }
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+        if self.rest.isEmpty, let error = self.error { throw error }
         let part = self.rest.prefix(min(limit, 40_000))
         self.rest = self.rest.dropFirst(part.count)
         return Array(part)

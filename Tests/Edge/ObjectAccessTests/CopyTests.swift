@@ -43,7 +43,7 @@ import Testing
             let copies = world.cluster.copies.mapValues(\.count)
             let (source, target) = (try Self.name("a"), try Self.name("b"))
             let copied = try await Self.copy(source, to: target, in: world)
-            #expect(copied.entityTag == stored.entityTag)
+            #expect(copied.etag == stored.etag)
             #expect(copied.version > stored.version)
             #expect(world.cluster.copies.mapValues(\.count) == copies)
             try await world.access.delete(
@@ -61,7 +61,7 @@ import Testing
             let stored = try await world.put("a", body)
             let target = try Self.name("b", in: 1)
             let copied = try await Self.copy(try Self.name("a"), to: target, in: world)
-            #expect(copied.entityTag == stored.entityTag)
+            #expect(copied.etag == stored.etag)
             #expect(try await Self.bytes(of: target, in: world) == body)
             #expect(world.access.counters.writes.objectsCopied.value == 0)
         }
@@ -102,7 +102,7 @@ import Testing
             }
             var options = CopyOptions()
             options.precondition = .present
-            await #expect(throws: AccessFault.noSuchKey) {
+            await #expect(throws: AccessError.noSuchKey) {
                 _ = try await Self.copy(source, to: target, options, in: world)
             }
             options.precondition = .absent
@@ -111,10 +111,10 @@ import Testing
             let head = try await world.access.head(
                 target.key, in: target.bucket, deadline: world.loop.now + .seconds(20))
             #expect(head.attributes.contentType == "text/plain")
-            await #expect(throws: AccessFault.preconditionFailed) {
+            await #expect(throws: AccessError.preconditionFailed) {
                 _ = try await Self.copy(source, to: target, options, in: world)
             }
-            await #expect(throws: AccessFault.noSuchKey) {
+            await #expect(throws: AccessError.noSuchKey) {
                 _ = try await Self.copy(
                     try Self.name("missing"), to: target, CopyOptions(), in: world)
             }

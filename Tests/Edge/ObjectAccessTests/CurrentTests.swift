@@ -34,7 +34,7 @@ struct CurrentTests {
             _ = try await world.put("a", someBytes(500))
             #expect(try await world.get("a") == someBytes(500))
             try world.cluster.group.send(.deleteObject(DeleteObject(bucket: bucket, key: key)))
-            await #expect(throws: AccessFault.noSuchKey) { try await world.get("a") }
+            await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             _ = try await world.put("a", someBytes(600))
             #expect(try await world.get("a") == someBytes(600))
         }
@@ -44,7 +44,7 @@ struct CurrentTests {
         let world = try AccessWorld()
         world.run {
             for _ in 0..<4 {
-                await #expect(throws: AccessFault.noSuchKey) { try await world.get("a") }
+                await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             }
             #expect(Self.objectQueries(world) == 1)
             #expect(world.access.counters.heads.absenceHits.value == 3)
@@ -57,9 +57,9 @@ struct CurrentTests {
         let world = try AccessWorld()
         world.run {
             let bucket = try AccessWorld.bucket
-            await #expect(throws: AccessFault.noSuchKey) { try await world.get("a") }
+            await #expect(throws: AccessError.noSuchKey) { try await world.get("a") }
             try world.cluster.group.send(.deleteBucket(bucket))
-            await #expect(throws: AccessFault.noSuchBucket(bucket)) { try await world.get("a") }
+            await #expect(throws: AccessError.noSuchBucket(bucket)) { try await world.get("a") }
         }
     }
 
@@ -115,7 +115,7 @@ struct CurrentTests {
             try world.cluster.group.send(.deleteObject(DeleteObject(bucket: bucket, key: key)))
             try await world.loop.sleep(for: .milliseconds(20))
             let deadline = world.loop.now + .seconds(20)
-            await #expect(throws: AccessFault.noSuchKey) {
+            await #expect(throws: AccessError.noSuchKey) {
                 try await world.access.head(key, in: bucket, age: .bounded, deadline: deadline)
             }
         }

@@ -86,11 +86,11 @@ import Testing
                 for place in [0, 30_000, 119_999] {
                     var other = Self.body
                     other[place] ^= 1
-                    await #expect(throws: AccessFault.bodyMismatch(.chunk)) {
+                    await #expect(throws: AccessError.bodyMismatch(.chunk)) {
                         _ = try await Self.put("b", BytesSource(other), chunks, of: world)
                     }
                 }
-                await #expect(throws: AccessFault.noSuchKey) { _ = try await world.get("b") }
+                await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("b") }
                 // The second time all that is stated is there already.
                 _ = try await Self.put("a", BytesSource(Self.body), chunks, of: world)
             }
@@ -104,7 +104,7 @@ import Testing
             let long = try Self.stated(body + [0], [30_000, 1, 90_001])
             let short = try Self.stated(body, [30_000, 1, 89_999])
             for chunks in [long, short] {
-                await #expect(throws: AccessFault.bodyIncomplete) {
+                await #expect(throws: AccessError.bodyIncomplete) {
                     _ = try await Self.put("a", BytesSource(body), chunks, of: world)
                 }
             }
@@ -160,7 +160,7 @@ private final class InterruptedSource: BodySource {
         self.interrupt = interrupt
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
         self.position += bytes.count
         if self.position >= self.place, let interrupt = self.interrupt {

@@ -68,7 +68,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
 
     init(loop: any EventLoop) throws {
         self.loop = loop
-        guard let owner = OwnerID("owner") else { throw StoreFault.corrupt("no owner") }
+        guard let owner = OwnerID("owner") else { throw StoreError.corrupt("no owner") }
         self.group = try FakeGroup(buckets: Self.buckets, owner: owner)
         self.layout = try LayoutBuilder.build(
             version: LayoutVersion(1),
@@ -81,7 +81,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
 
     func call(
         _ node: NodeID, _ request: PeerRequest, lane: Lane, deadline: Instant
-    ) async throws(CallFault) -> PeerResponse {
+    ) async throws(CallError) -> PeerResponse {
         do { try await self.loop.sleep(for: .microseconds(500)) } catch {
             throw .cancelled(mayHaveRun: false)
         }
@@ -103,8 +103,8 @@ final class FakeCluster: Peers, @unchecked Sendable {
                 return PeerResponse(head: try self.open(bucket).encoded)
             default: break
             }
-        } catch let fault as FormatFault {
-            throw .malformed(fault)
+        } catch let failure as FormatError {
+            throw .malformed(failure)
         } catch {
             throw .malformed(.invalid(field: "\(error)", offset: 0))
         }
@@ -118,7 +118,7 @@ final class FakeCluster: Peers, @unchecked Sendable {
 extension FakeCluster {
     private func store(
         _ node: NodeID, _ request: PeerRequest
-    ) async throws(CallFault) -> PeerResponse {
+    ) async throws(CallError) -> PeerResponse {
         let mood = self.moods[node] ?? .sound
         if mood == .unreachable { throw .unreachable(node) }
         var delay: Duration?
@@ -130,7 +130,7 @@ extension FakeCluster {
         if let span = delay {
             do { try await self.loop.sleep(for: span) } catch { throw .cancelled(mayHaveRun: true) }
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             if request.kind == StoreCallKind.putChunk {
                 let put = try PutChunkRequest(decoding: request.head)
                 if mood == .full { return PeerResponse(head: PutChunkAnswer.full.encoded) }
@@ -205,7 +205,7 @@ extension FakeCluster {
 // MARK: - Groups
 
 extension FakeCluster {
-    private func open(_ bucket: BucketName) throws(StoreFault) -> BucketKeyAnswer {
+    private func open(_ bucket: BucketName) throws(StoreError) -> BucketKeyAnswer {
         guard Self.buckets.contains(bucket),
             let found = try self.group.answer(.bucket(bucket)).found(by: BucketQuery.self)
         else { return .noSuchBucket }
@@ -219,7 +219,7 @@ extension FakeCluster {
         return PeerResponse(head: (news.map { FollowAnswer.news($0) } ?? .nothing).encoded)
     }
 
-    private func answer(_ request: QueryRequest) throws(StoreFault) -> PeerResponse {
+    private func answer(_ request: QueryRequest) throws(StoreError) -> PeerResponse {
         let answer: CatalogAnswer
         if let known = (request.query.query as? TablesQuery)?.known {
             let groups = [GroupID.system, GroupID(1)].map {

@@ -18,7 +18,7 @@ final class FakeGroup {
     private static let session = SessionID(1)
     private var nextSequence: UInt64 = 0
 
-    init(buckets: [BucketName], owner: OwnerID) throws(StoreFault) {
+    init(buckets: [BucketName], owner: OwnerID) throws(StoreError) {
         try self.apply(
             buckets.map {
                 CatalogCommand(
@@ -28,7 +28,7 @@ final class FakeGroup {
             } + [CatalogCommand(operation: .openSession(Self.session))])
         guard let opened = try self.answer(.session(Self.session)).found(by: SessionQuery.self)
         else {
-            throw StoreFault.corrupt("no session was opened")
+            throw StoreError.corrupt("no session was opened")
         }
         self.nextSequence = opened.firstSequence
         for name in buckets {
@@ -38,7 +38,7 @@ final class FakeGroup {
 
     /// Has an operation decided as if somebody else had proposed it.
     @discardableResult
-    func send(_ operation: CatalogOperation) throws(StoreFault) -> CommandResult? {
+    func send(_ operation: CatalogOperation) throws(StoreError) -> CommandResult? {
         let sequence = self.nextSequence
         self.nextSequence += 1
         let identity = CommandIdentity(
@@ -47,7 +47,7 @@ final class FakeGroup {
     }
 
     @discardableResult
-    func apply(_ commands: [CatalogCommand]) throws(StoreFault) -> [CommandResult] {
+    func apply(_ commands: [CatalogCommand]) throws(StoreError) -> [CommandResult] {
         self.index = self.index.next
         self.time = self.time + .milliseconds(1)
         let applied = try self.catalog.apply(
@@ -59,30 +59,30 @@ final class FakeGroup {
         return applied.results
     }
 
-    func answer(_ query: CatalogQuery) throws(StoreFault) -> CatalogAnswer {
+    func answer(_ query: CatalogQuery) throws(StoreError) -> CatalogAnswer {
         try CatalogView(self.store).answer(query)
     }
 
     /// How often a chunk of the first bucket is named.
-    func references(to chunk: ChunkName) throws(StoreFault) -> UInt64 {
+    func references(to chunk: ChunkName) throws(StoreError) -> UInt64 {
         try CatalogView(self.store).chunk(chunk, in: FakeCluster.buckets[0].slot)?.references ?? 0
     }
 
     func pass(_ time: Duration) { self.time = self.time + time }
 
     /// Releases all that is doomed, as whoever sweeps does.
-    func sweep() throws(StoreFault) {
+    func sweep() throws(StoreError) {
         while true {
-            let query = CatalogQuery.doomedManifests(before: self.time + .seconds(1), limit: 1)
-            guard let doomed = try self.answer(query).found(by: DoomedManifestsQuery.self),
-                let first = doomed.first
+            let query = CatalogQuery.unreferencedManifests(before: self.time + .seconds(1), limit: 1)
+            guard let unreferenced = try self.answer(query).found(by: UnreferencedManifestsQuery.self),
+                let first = unreferenced.first
             else { return }
             try self.apply([CatalogCommand(operation: .sweepManifest(first))])
         }
     }
 
     /// Condemns a chunk that nothing names any more, as whoever sweeps does.
-    func condemn(_ chunk: ChunkName, of bucket: BucketName) throws(StoreFault) {
+    func condemn(_ chunk: ChunkName, of bucket: BucketName) throws(StoreError) {
         let key = ChunkKey(slot: bucket.slot, name: chunk)
         try self.apply([
             CatalogCommand(operation: .condemnChunks(CondemnChunks(chunks: [key])))

@@ -104,7 +104,7 @@ struct FrameReadTests {
                 try await group.waitForAll()
             }
             let hedges = Int(world.access.counters.stores.hedgedReads.value)
-            #expect(hedges > 0 && hedges <= HedgeBudget.mostSaved + 8)
+            #expect(hedges > 0 && hedges <= HedgeBudget.maxSaved + 8)
             #expect(world.access.counters.stores.hedgesDenied.value >= 80)
         }
     }
@@ -171,7 +171,7 @@ struct FrameReadTests {
             // One more has to wait, and is told when its time is up.
             let late = try await Self.reader(world)
             let began = world.loop.now
-            await #expect(throws: AccessFault.self) { _ = try await late.next() }
+            await #expect(throws: AccessError.self) { _ = try await late.next() }
             #expect(world.loop.now - began == world.client.settings.callTimeout)
             #expect(world.access.counters.reads.readsStarved.value == 1)
             // When one goes, the next in line is served.
@@ -204,7 +204,7 @@ struct FrameReadTests {
             try await withThrowingTaskGroup(of: Void.self) { group in
                 group.addTask {
                     let reader = try await Self.reader(world)
-                    await #expect(throws: AccessFault.self) { _ = try await reader.next() }
+                    await #expect(throws: AccessError.self) { _ = try await reader.next() }
                 }
                 try await world.loop.sleep(for: .milliseconds(100))
                 let began = world.loop.now
@@ -266,7 +266,7 @@ struct FrameReadTests {
     private struct PagedChunks: ChunkSource {
         let chunks: [ChunkReference]
 
-        func run(at position: UInt64, deadline: Instant) async throws(AccessFault) -> ChunkRun {
+        func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
             var start: UInt64 = 0
             for chunk in self.chunks {
                 let end = start + UInt64(chunk.plainLength)

@@ -143,7 +143,7 @@ private final class SlowSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         guard !self.rest.isEmpty else { return [] }
         do { try await self.loop.sleep(for: self.interval) } catch { throw .connection("cut") }
         let part = self.rest.prefix(min(limit, self.dripBytes))
@@ -214,7 +214,7 @@ struct SlowSenderTests {
         let world = try AccessWorld(Self.settings(budgetBytes: 64 << 10))
         world.run {
             let slow = try await Self.drip(4, someBytes(30_000), in: world, dripBytes: 500)
-            await #expect(throws: AccessFault.overloaded) {
+            await #expect(throws: AccessError.overloaded) {
                 _ = try await world.access.put(
                     try AccessWorld.key("k"), in: try AccessWorld.bucket,
                     BytesSource(someBytes(20_000)), PutOptions(), on: world.loop,

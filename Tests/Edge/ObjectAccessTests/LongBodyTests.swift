@@ -68,11 +68,11 @@ import Testing
     {
         let world = try Self.world()
         world.run {
-            let source = FaultySource(someBytes(Self.rowBytes * 2), fault: .truncated)
-            await #expect(throws: AccessFault.source(.truncated)) {
+            let source = FaultySource(someBytes(Self.rowBytes * 2), error: .truncated)
+            await #expect(throws: AccessError.source(.truncated)) {
                 _ = try await world.put("long", source)
             }
-            await #expect(throws: AccessFault.noSuchKey) { _ = try await world.get("long") }
+            await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("long") }
             try await world.loop.sleep(for: .seconds(1))
             try world.cluster.group.sweep()
             #expect(world.access.counters.writes.longBodiesAbandoned.value == 1)
@@ -98,7 +98,7 @@ import Testing
             _ = try await world.put("long", someBytes(10))
             var options = PutOptions()
             options.precondition = .absent
-            await #expect(throws: AccessFault.preconditionFailed) {
+            await #expect(throws: AccessError.preconditionFailed) {
                 _ = try await world.access.put(
                     try AccessWorld.key("long"), in: try AccessWorld.bucket,
                     BytesSource(someBytes(Self.rowBytes * 2)), options, on: world.loop,
@@ -120,7 +120,7 @@ import Testing
                 _ = try await world.put("long", someBytes(Self.rowBytes * 2))
                 Issue.record("the put was acknowledged")
             } catch {
-                guard case .diskFull? = error as? AccessFault else { throw error }
+                guard case .diskFull? = error as? AccessError else { throw error }
             }
             try await world.loop.sleep(for: .seconds(1))
             #expect(world.access.counters.writes.longBodiesAbandoned.value == 1)
@@ -131,7 +131,7 @@ import Testing
         }
     }
 
-    @Test func `a reader of what was deleted and swept ends with a fault, never with less`() throws
+    @Test func `a reader of what was deleted and swept ends with a failure, never with less`() throws
     {
         let world = try Self.world { $0.cacheBytes = 1 }
         world.run {
@@ -145,12 +145,12 @@ import Testing
                 try AccessWorld.key("long"), in: try AccessWorld.bucket,
                 deadline: world.loop.now + .seconds(20))
             try world.cluster.group.sweep()
-            var fault: AccessFault?
-            do throws(AccessFault) {
+            var failure: AccessError?
+            do throws(AccessError) {
                 while let part = try await reader.next() { read += part }
-            } catch { fault = error }
-            guard case .unreadable = fault else {
-                Issue.record("the reader ended with \(String(describing: fault))")
+            } catch { failure = error }
+            guard case .unreadable = failure else {
+                Issue.record("the reader ended with \(String(describing: failure))")
                 return
             }
             #expect(body.starts(with: read))
@@ -159,7 +159,7 @@ import Testing
     }
 
     @Test func `a body that comes slowly is written down before its row is full`() throws {
-        let world = try Self.world { $0.rowPatience = .seconds(10) }
+        let world = try Self.world { $0.rowTimeout = .seconds(10) }
         world.run {
             let body = someBytes(Self.chunkBytes * 8)
             let source = SlowSource(body, pause: .seconds(3), loop: world.loop)
@@ -171,13 +171,13 @@ import Testing
 
     @Test func `a body too slow to be promised is given up`() throws {
         let world = try Self.world {
-            $0.rowPatience = .seconds(3_600)
+            $0.rowTimeout = .seconds(3_600)
             $0.uploadLifetime = .seconds(10)
         }
         world.run {
             let source = SlowSource(
                 someBytes(Self.chunkBytes * 8), pause: .seconds(3), loop: world.loop)
-            await #expect(throws: AccessFault.unavailable("the body came too slowly")) {
+            await #expect(throws: AccessError.unavailable("the body came too slowly")) {
                 _ = try await world.put("slow", source)
             }
         }
@@ -207,10 +207,10 @@ import Testing
             let slept = CatalogLimits.newChunkLifetime
             world.cluster.group.pass(
                 world.node.environment.wallClock + slept - world.cluster.group.time)
-            await #expect(throws: AccessFault.unavailable("the body came too slowly")) {
+            await #expect(throws: AccessError.unavailable("the body came too slowly")) {
                 _ = try await world.put("late", someBytes(length))
             }
-            await #expect(throws: AccessFault.noSuchKey) { _ = try await world.get("late") }
+            await #expect(throws: AccessError.noSuchKey) { _ = try await world.get("late") }
             _ = try await world.put("inline", someBytes(10))
             #expect(try await world.get("inline") == someBytes(10))
         }
@@ -229,7 +229,7 @@ private final class SlowSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         do { try await self.loop.sleep(for: self.pause) } catch { throw .connection("cancelled") }
         return try await self.source.next(upTo: min(limit, LongBodyTests.chunkBytes))
     }

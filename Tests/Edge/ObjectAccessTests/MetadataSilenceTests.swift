@@ -7,8 +7,8 @@ import Testing
 
 /// How a cache answers while metadata does not.
 struct MetadataSilenceTests {
-    private enum Fault: Error { case silent, gone }
-    private typealias Cache = FactCache<String, Int, Fault>
+    private enum Failure: Error { case silent, gone }
+    private typealias Cache = TTLCache<String, Int, Failure>
 
     /// Metadata that is silent until the deadline, or answers at once.
     private final class Metadata: Sendable {
@@ -18,7 +18,7 @@ struct MetadataSilenceTests {
 
         init(_ environment: any Environment) { self.environment = environment }
 
-        func answer(by deadline: Instant) async throws(Fault) -> Int? {
+        func answer(by deadline: Instant) async throws(Failure) -> Int? {
             let now = self.state.withLock { state in
                 state.asked += 1
                 return state
@@ -49,7 +49,7 @@ struct MetadataSilenceTests {
                     try await cache.factOrLast(
                         "k", in: environment, deadline: loop.now + .seconds(30),
                         isSilence: { $0 == .silent }
-                    ) { (deadline) async throws(Fault) -> Int? in
+                    ) { (deadline) async throws(Failure) -> Int? in
                         try await metadata.answer(by: deadline)
                     }
                 }
@@ -61,7 +61,7 @@ struct MetadataSilenceTests {
 
     private static func cache(lifetime: Duration) -> Cache {
         Cache(
-            lifetime: lifetime, lastAnswerLifetime: .seconds(5), mostFacts: 10, mostAbsences: 0)
+            lifetime: lifetime, lastAnswerLifetime: .seconds(5), maxFacts: 10, maxAbsences: 0)
     }
 
     @Test(arguments: [Duration.zero, .seconds(1)])
@@ -74,13 +74,13 @@ struct MetadataSilenceTests {
             while loop.now - answered < .seconds(4) {
                 let began = loop.now
                 #expect(try await ask() == 7)
-                #expect(loop.now - began <= MetadataSilence.patience)
+                #expect(loop.now - began <= MetadataSilence.timeout)
                 last = loop.now
                 try await loop.sleep(for: .milliseconds(100))
             }
             #expect(last - answered > .seconds(3))
             try await loop.sleep(for: .seconds(2))
-            await #expect(throws: Fault.silent) { _ = try await ask() }
+            await #expect(throws: Failure.silent) { _ = try await ask() }
         }
     }
 
@@ -88,7 +88,7 @@ struct MetadataSilenceTests {
         self.run(Self.cache(lifetime: .seconds(1))) { metadata, loop, ask in
             metadata.state.withLock { $0.isSilent = true }
             let began = loop.now
-            await #expect(throws: Fault.silent) { _ = try await ask() }
+            await #expect(throws: Failure.silent) { _ = try await ask() }
             #expect(loop.now - began == .seconds(30))
         }
     }
@@ -98,7 +98,7 @@ struct MetadataSilenceTests {
             let first = try await ask()
             #expect(first == 7)
             metadata.state.withLock { $0.isGone = true }
-            await #expect(throws: Fault.gone) { _ = try await ask() }
+            await #expect(throws: Failure.gone) { _ = try await ask() }
         }
     }
 

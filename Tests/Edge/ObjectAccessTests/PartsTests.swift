@@ -22,8 +22,8 @@ struct BlockCacheTests {
         let seen = Mutex((fetches: 0, faults: 0))
         for number in 0..<50 {
             simulator.spawn("\(number)") {
-                do throws(AccessFault) {
-                    _ = try await cache.block(key) { () async throws(AccessFault) -> [UInt8] in
+                do throws(AccessError) {
+                    _ = try await cache.block(key) { () async throws(AccessError) -> [UInt8] in
                         seen.withLock { $0.fetches += 1 }
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
                         throw .unreadable("no copy")
@@ -42,8 +42,8 @@ struct BlockCacheTests {
         let read = Mutex<[UInt8]>([])
         simulator.spawn("story") {
             let first = simulator.loop.spawn {
-                do throws(AccessFault) {
-                    _ = try await cache.block(key) { () async throws(AccessFault) -> [UInt8] in
+                do throws(AccessError) {
+                    _ = try await cache.block(key) { () async throws(AccessError) -> [UInt8] in
                         do { try await simulator.loop.sleep(for: .seconds(10)) } catch {}
                         throw .unavailable("given up")
                     }
@@ -52,9 +52,9 @@ struct BlockCacheTests {
             }
             do { try await simulator.loop.sleep(for: .seconds(1)) } catch {}
             simulator.spawn("second") {
-                do throws(AccessFault) {
+                do throws(AccessError) {
                     let block = try await cache.block(key) {
-                        () async throws(AccessFault) -> [UInt8] in [7]
+                        () async throws(AccessError) -> [UInt8] in [7]
                     }
                     read.withLock { $0 = block }
                 } catch { Issue.record(error) }
@@ -84,7 +84,7 @@ struct SealedChunkTests {
         let chunk = SealedChunk(
             plain, name: self.name, bucketKey: try self.key(), isCompressing: form.isCompressing)
         let layout = try #require(SealedLayout(plainBytes: count))
-        #expect(chunk.savedBytes == layout.mostSealedBytes - chunk.joined.count)
+        #expect(chunk.savedBytes == layout.maxSealedBytes - chunk.joined.count)
         #expect((chunk.savedBytes > count / 2) == (form.isShorter && count > 1))
         for first in 0..<layout.frameCount {
             for end in first + 1...layout.frameCount {
@@ -110,7 +110,7 @@ struct SealedChunkTests {
             for position in [range.lowerBound, range.upperBound - 1] {
                 var sealed = chunk.joined
                 sealed[position] ^= 0x80
-                #expect(throws: ChunkFault.notAuthentic(self.name, frame: frame)) {
+                #expect(throws: ChunkError.notAuthentic(self.name, frame: frame)) {
                     _ = try SealedChunk.open(
                         sealed, lengths: chunk.frames.map(\.sealedBytes),
                         frames: 0..<layout.frameCount, of: layout, name: self.name,
@@ -124,7 +124,7 @@ struct SealedChunkTests {
             (1..<2, self.name, try self.key()), (0..<1, other, try self.key()),
             (0..<1, self.name, try self.key(2)), (0..<2, self.name, try self.key()),
         ] {
-            #expect(throws: ChunkFault.notAuthentic(name, frame: frames.lowerBound)) {
+            #expect(throws: ChunkError.notAuthentic(name, frame: frames.lowerBound)) {
                 _ = try SealedChunk.open(
                     first, lengths: chunk.frames[frames].map(\.sealedBytes), frames: frames,
                     of: layout, name: name, bucketKey: key)
@@ -140,10 +140,10 @@ extension SealedChunk {
     fileprivate static func open(
         _ sealed: [UInt8], lengths: [UInt32], frames: Range<Int>, of layout: SealedLayout,
         name: ChunkName, bucketKey: SymmetricKey
-    ) throws(ChunkFault) -> [UInt8] {
+    ) throws(ChunkError) -> [UInt8] {
         var assembly = FrameAssembly(frames, of: layout, name: name, bucketKey: bucketKey)
         let bad = assembly.take(frames, lengths: lengths.map { Int($0) }, body: [sealed])
-        if let first = bad.first { throw first.fault }
+        if let first = bad.first { throw first.error }
         return assembly.finish()
     }
 }

@@ -139,7 +139,7 @@ struct PutTests {
             do {
                 _ = try await world.put("k", someBytes(5 * Self.chunk))
                 Issue.record("it was stored")
-            } catch AccessFault.unavailable {}
+            } catch AccessError.unavailable {}
             #expect(world.cluster.commits.isEmpty)
         }
     }
@@ -148,9 +148,9 @@ struct PutTests {
     func `a source that fails in the middle leaves nothing committed`(length: Int) throws {
         let world = try AccessWorld()
         world.run {
-            await #expect(throws: AccessFault.source(.truncated)) {
+            await #expect(throws: AccessError.source(.truncated)) {
                 _ = try await world.put(
-                    "k", FaultySource(someBytes(length), fault: .truncated))
+                    "k", FaultySource(someBytes(length), error: .truncated))
             }
             #expect(world.cluster.commits.isEmpty)
         }
@@ -163,12 +163,12 @@ struct PutTests {
         world.run {
             for node in FakeCluster.nodes { world.cluster.moods[node] = .full }
             for round in 0..<12 {
-                await #expect(throws: AccessFault.self) {
+                await #expect(throws: AccessError.self) {
                     _ = try await world.put("k", someBytes(Self.chunk * (1 + round % 5)))
                 }
-                await #expect(throws: AccessFault.source(.tooSlow)) {
+                await #expect(throws: AccessError.source(.tooSlow)) {
                     _ = try await world.put(
-                        "k", FaultySource(someBytes(Self.chunk), fault: .tooSlow))
+                        "k", FaultySource(someBytes(Self.chunk), error: .tooSlow))
                 }
             }
             for node in FakeCluster.nodes { world.cluster.moods[node] = .sound }
@@ -181,7 +181,7 @@ struct PutTests {
         let body = someBytes(2 * Self.chunk)
         let crc = withUnsafeBytes(of: CRC32C.of(body).bigEndian) { Array($0) }
         world.run {
-            let wrong: [(StatedBody, AccessFault)] = [
+            let wrong: [(StatedBody, AccessError)] = [
                 (StatedBody(sizeBytes: 5), .bodyIncomplete),
                 (StatedBody(sizeBytes: UInt64(body.count) + 1), .bodyIncomplete),
                 (StatedBody(sha256: [UInt8](repeating: 0, count: 32)), .bodyMismatch(.sha256)),
@@ -189,8 +189,8 @@ struct PutTests {
                 (StatedBody(crc32: [0, 0, 0, 0]), .bodyMismatch(.crc32)),
                 (StatedBody(crc32c: [0, 0, 0, 0]), .bodyMismatch(.crc32c)),
             ]
-            for (stated, fault) in wrong {
-                await #expect(throws: fault) { _ = try await world.put("k", body, stated) }
+            for (stated, error) in wrong {
+                await #expect(throws: error) { _ = try await world.put("k", body, stated) }
             }
             #expect(world.cluster.commits.isEmpty)
             let right = StatedBody(
@@ -206,9 +206,9 @@ struct PutTests {
         settings.largestBodyBytes = 200_000
         let world = try AccessWorld(settings)
         world.run {
-            await #expect(throws: AccessFault.bodyTooLarge(limitBytes: 200_000)) {
+            await #expect(throws: AccessError.bodyTooLarge(limitBytes: 200_000)) {
                 _ = try await world.put(
-                    "k", FaultySource(someBytes(900_000), fault: .malformed("read too far")))
+                    "k", FaultySource(someBytes(900_000), error: .malformed("read too far")))
             }
             _ = try await world.put("k", someBytes(200_000))
         }
@@ -230,13 +230,13 @@ struct PutTests {
                 let isSame = try await world.get("k\(number)") == body
                 #expect(isSame)
             }
-            var mostChunks = 0
+            var maxChunks = 0
             for commit in world.cluster.commits {
                 guard case .chunks(let chunks) = commit.content.manifest else { continue }
-                mostChunks = max(mostChunks, chunks.count)
+                maxChunks = max(maxChunks, chunks.count)
                 #expect(chunks.dropLast().allSatisfy { $0.plainLength % 65_536 == 0 })
             }
-            #expect(mostChunks > 1, "a body of less than a chunk was cut")
+            #expect(maxChunks > 1, "a body of less than a chunk was cut")
         }
     }
 
@@ -247,7 +247,7 @@ struct PutTests {
             do {
                 _ = try await world.put("k", someBytes(10))
                 Issue.record("it was said to be stored")
-            } catch AccessFault.outcomeUnknown {}
+            } catch AccessError.outcomeUnknown {}
         }
     }
 }

@@ -96,7 +96,7 @@ struct ReadTests {
             do {
                 _ = try await world.get("k")
                 Issue.record("bytes were handed out")
-            } catch AccessFault.unreadable {}
+            } catch AccessError.unreadable {}
             for node in FakeCluster.nodes { world.cluster.moods[node] = .sound }
             #expect(try await world.get("k").count == Self.chunk)
         }

@@ -7,19 +7,19 @@ struct StoreLatencyTests {
 
     @Test func `patience is twice the 99th percentile, within its bounds`() {
         var latency = StoreLatency()
-        #expect(latency.patience(at: self.now) == StoreLatency.initialPatience)
+        #expect(latency.timeout(at: self.now) == StoreLatency.initialTimeout)
         for _ in 0..<50 { latency.observe(500, at: self.now) }
-        #expect(latency.patience(at: self.now) == StoreLatency.leastPatience)
+        #expect(latency.timeout(at: self.now) == StoreLatency.minTimeout)
         for _ in 0..<2 { latency.observe(200_000, at: self.now) }
-        #expect(latency.patience(at: self.now) >= .milliseconds(400))
-        #expect(latency.patience(at: self.now) <= .milliseconds(500))
+        #expect(latency.timeout(at: self.now) >= .milliseconds(400))
+        #expect(latency.timeout(at: self.now) <= .milliseconds(500))
         for _ in 0..<100 { latency.observe(60_000_000, at: self.now) }
-        #expect(latency.patience(at: self.now) == StoreLatency.mostPatience)
+        #expect(latency.timeout(at: self.now) == StoreLatency.maxTimeout)
     }
 
     @Test func `a read is hedged at the 95th percentile, not at a mean with some deviations`() {
         var latency = StoreLatency()
-        for _ in 0..<(StoreLatency.leastObservations - 1) { latency.observe(9000, at: self.now) }
+        for _ in 0..<(StoreLatency.minObservations - 1) { latency.observe(9000, at: self.now) }
         #expect(latency.hedgeDelay == StoreLatency.initialHedgeDelay)
         // Of a hundred, 94 take 5 ms and six take 40 ms: the 95th percentile is 40 ms.
         latency = StoreLatency()
@@ -59,8 +59,8 @@ struct StoreLatencyTests {
         for _ in 0..<10 { latency.observe(1000, at: self.now) }
         latency.disappointed(at: self.now)
         #expect(latency.isSuspect(at: self.now))
-        #expect(latency.patience(at: self.now) == .zero)
-        #expect(latency.usualPatience > .zero)
+        #expect(latency.timeout(at: self.now) == .zero)
+        #expect(latency.defaultTimeout > .zero)
         #expect(!latency.isSuspect(at: self.now + StoreLatency.suspicion))
         latency.observe(900, at: self.now)
         #expect(!latency.isSuspect(at: self.now))

@@ -38,7 +38,7 @@ import Testing
         func complete(
             _ numbers: [Int]? = nil, before: @Sendable () throws -> Void = {}
         ) async throws -> CompletedObject {
-            let tag = try #require(EntityTag("whole"))
+            let tag = try #require(ObjectETag("whole"))
             let outcome = try await self.world.access.completeUpload(
                 self.id, of: self.key, in: try self.bucket, deadline: self.deadline
             ) { (contents: UploadContents) -> Result<UploadCompletion, NoRefusal> in
@@ -46,7 +46,7 @@ import Testing
                 let chosen =
                     numbers.map { $0.compactMap { PartNumber($0) } }
                     ?? contents.parts.map(\.number)
-                return .success(UploadCompletion(parts: chosen, entityTag: tag))
+                return .success(UploadCompletion(parts: chosen, etag: tag))
             }
             return try outcome.get()
         }
@@ -59,7 +59,7 @@ import Testing
             let parts = [someBytes(50_000, seed: 1), someBytes(70_001, seed: 2), someBytes(3)]
             for number in [3, 1, 2] {
                 let stored = try await upload.put(number, parts[number - 1])
-                #expect(stored.entityTag.text == Hex.encode(MD5.hash(parts[number - 1])))
+                #expect(stored.etag.text == Hex.encode(MD5.hash(parts[number - 1])))
                 #expect(stored.sizeBytes == UInt64(parts[number - 1].count))
             }
             let completed = try await upload.complete()
@@ -127,7 +127,7 @@ import Testing
                     .putPart(
                         PutPart(
                             upload: UploadName(bucket: bucket.name, id: upload.id),
-                            number: number, size: 0, entityTag: try #require(EntityTag("t")),
+                            number: number, size: 0, etag: try #require(ObjectETag("t")),
                             source: .content(
                                 ObjectContent(
                                     .chunks([]), placedBy: .none, sealedFor: bucket.version)))))
@@ -155,15 +155,15 @@ import Testing
                 deadline: upload.deadline)
             #expect(rest.parts.map(\.number) == [PartNumber(9)])
             #expect(!rest.isTruncated)
-            await #expect(throws: AccessFault.noSuchUpload) {
+            await #expect(throws: AccessError.noSuchUpload) {
                 try await world.access.abortUpload(
                     upload.id, of: try AccessWorld.key("other"), in: bucket,
                     deadline: upload.deadline)
             }
             try await world.access.abortUpload(
                 upload.id, of: upload.key, in: bucket, deadline: upload.deadline)
-            await #expect(throws: AccessFault.noSuchUpload) { try await upload.put(1, [1]) }
-            await #expect(throws: AccessFault.noSuchUpload) { _ = try await upload.complete() }
+            await #expect(throws: AccessError.noSuchUpload) { try await upload.put(1, [1]) }
+            await #expect(throws: AccessError.noSuchUpload) { _ = try await upload.complete() }
             try world.cluster.group.sweep()
             for operation in world.cluster.operations {
                 guard let put = operation.command as? PutPart,

@@ -3,7 +3,7 @@ import Cryptography
 import Gateway
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Signing
 import Testing
 
@@ -71,7 +71,7 @@ import Testing
     private struct Reading: Equatable {
         var bytes: [UInt8] = []
         var refusal: String?
-        var fault: BodyFault?
+        var error: BodyError?
         var checksums: [ObjectChecksum] = []
     }
 
@@ -81,7 +81,7 @@ import Testing
     ) async throws -> Reading {
         let body = ObjectBody(BytesSource(wire), form, chain: try Self.chain())
         var reading = Reading()
-        do throws(BodyFault) {
+        do throws(BodyError) {
             while true {
                 let bytes = try await body.next(upTo: step)
                 if bytes.isEmpty { break }
@@ -89,7 +89,7 @@ import Testing
             }
             reading.checksums = body.verifiedChecksums
         } catch {
-            reading.fault = error
+            reading.error = error
             reading.refusal = body.refusal?.code
         }
         return reading
@@ -98,7 +98,7 @@ import Testing
     @Test(arguments: [66_824, 4_096, 1_000])
     func `the published chunks are taken, however they arrive`(step: Int) async throws {
         let reading = try await Self.read(Self.signedBody(), Self.signed, step: step)
-        #expect(reading.fault == nil)
+        #expect(reading.error == nil)
         #expect(reading.bytes == [UInt8](repeating: UInt8(ascii: "a"), count: 66_560))
     }
 
@@ -122,7 +122,7 @@ import Testing
     @Test(arguments: [1, 3, 100])
     func `the trailer's checksum is verified and kept`(step: Int) async throws {
         let reading = try await Self.read(Self.botocore, Self.unsigned(.crc32), step: step)
-        #expect(reading.fault == nil)
+        #expect(reading.error == nil)
         #expect(reading.bytes == Array("hello world".utf8))
         #expect(
             reading.checksums == [
@@ -153,13 +153,13 @@ import Testing
         for length in 0..<(Self.botocore.count - 2) {
             let reading = try await Self.read(
                 Array(Self.botocore[..<length]), Self.unsigned(.crc32))
-            #expect(reading.fault != nil, "cut at \(length)")
+            #expect(reading.error != nil, "cut at \(length)")
         }
     }
 
     @Test func `the last empty line may be missing`() async throws {
         let reading = try await Self.read(Array(Self.botocore.dropLast(2)), Self.unsigned(.crc32))
-        #expect(reading.fault == nil && reading.checksums.count == 1)
+        #expect(reading.error == nil && reading.checksums.count == 1)
     }
 
     @Test func `mutated bodies are read or refused, and never as other bytes`() async throws {
@@ -175,7 +175,7 @@ import Testing
                 }
             }
             let reading = try await Self.read(wire, Self.unsigned(.crc32), step: 7)
-            if reading.fault == nil, let kept = reading.checksums.first {
+            if reading.error == nil, let kept = reading.checksums.first {
                 #expect(kept.value == BodyChecksum.of(reading.bytes, .crc32))
             }
         }

@@ -1,8 +1,8 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct BucketListTests {

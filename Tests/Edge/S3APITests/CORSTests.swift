@@ -1,8 +1,8 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
-import S3Door
+import S3API
 import Testing
 
 @Suite struct CORSTests {
@@ -14,7 +14,7 @@ import Testing
         let rules = [
             CrossOriginRule(
                 id: "a & b", origins: ["https://app.example", "http://*.local"],
-                methods: ["GET", "PUT"], requestFields: ["x-amz-*"], exposedFields: ["ETag"],
+                methods: ["GET", "PUT"], requestHeaders: ["x-amz-*"], exposedHeaders: ["ETag"],
                 maxAgeSeconds: 3_000),
             CrossOriginRule(origins: ["*"], methods: ["HEAD"]),
         ]
@@ -58,7 +58,7 @@ import Testing
 
     private static let rule = CrossOriginRule(
         origins: ["https://*.example", "http://one"], methods: ["GET"],
-        requestFields: ["Range", "x-amz-*"])
+        requestHeaders: ["Range", "x-amz-*"])
 
     @Test(arguments: [
         ("https://app.example", "GET", ["range", "x-amz-date"], true),
@@ -71,9 +71,9 @@ import Testing
         ("https://app.example", "GET", ["range", "authorization"], false),
     ])
     func `a rule fits by origin, method and every field`(
-        origin: String, method: String, fields: [String], isAllowed: Bool
+        origin: String, method: String, headers: [String], isAllowed: Bool
     ) {
-        let request = CrossOriginRequest(origin: origin, method: method, fields: fields)
+        let request = CrossOriginRequest(origin: origin, method: method, headers: headers)
         #expect(Self.rule.allows(request) == isAllowed)
     }
 
@@ -89,7 +89,7 @@ import Testing
             CrossOriginRequest(asked)
                 == CrossOriginRequest(
                     origin: "http://one", method: "PUT",
-                    fields: ["content-type", "x-amz-acl", "etag"]))
+                    headers: ["content-type", "x-amz-acl", "etag"]))
         let plain = try #require(parsedHead("GET", "/photos/a", [("Origin", "null")]))
         #expect(CrossOriginRequest(plain) == CrossOriginRequest(origin: "null", method: "GET"))
         let bare = try #require(parsedHead("OPTIONS", "/photos/a", [("Origin", "null")]))
@@ -98,13 +98,13 @@ import Testing
 
     @Test func `only a rule for everybody answers with a star, and never with credentials`() {
         let request = CrossOriginRequest(origin: "https://app.example", method: "GET")
-        var fields = FieldBlock()
-        Self.rule.addGrant(for: request, to: &fields)
-        let text = String(decoding: fields.bytes, as: UTF8.self)
+        var headers = HeaderBlock()
+        Self.rule.addGrant(for: request, to: &headers)
+        let text = String(decoding: headers.bytes, as: UTF8.self)
         #expect(text.contains("Allow-Origin: https://app.example\r\n"))
         #expect(text.contains("Allow-Credentials: true\r\n"))
 
-        var open = FieldBlock()
+        var open = HeaderBlock()
         CrossOriginRule(origins: ["*"], methods: ["GET"]).addGrant(for: request, to: &open)
         let openText = String(decoding: open.bytes, as: UTF8.self)
         #expect(openText.contains("Allow-Origin: *\r\n") && !openText.contains("Credentials"))

@@ -2,18 +2,18 @@ import Catalog
 import Cryptography
 import Gateway
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct ChosenPartsTests {
-    private static let least = ChosenParts.leastPartBytes
+    private static let least = ChosenParts.minPartBytes
 
     private static func part(
         _ number: Int, _ size: UInt64, checksums: [ObjectChecksum] = []
     ) throws -> ListedPart {
         ListedPart(
             number: try #require(PartNumber(number)), size: size,
-            entityTag: try #require(EntityTag(Hex.encode(MD5.hash([UInt8(number)])))),
+            etag: try #require(ObjectETag(Hex.encode(MD5.hash([UInt8(number)])))),
             sha256: nil, checksums: checksums, modified: Timestamp(milliseconds: 0))
     }
 
@@ -37,7 +37,7 @@ import Testing
             Self.document([(1, 1), (3, 3), (9, 9)]), of: stored, checksum: nil)
         #expect(completion.parts.map(\.number.rawValue) == [1, 3, 9])
         #expect(completion.sizeBytes == 2 * Self.least + 1)
-        #expect(completion.entityTag.text.hasSuffix("-3"))
+        #expect(completion.etag.text.hasSuffix("-3"))
         #expect(completion.checksums.isEmpty)
     }
 

@@ -1,10 +1,11 @@
+import Checkout
 import Foundation
 import Gateway
 import HTTPSyntax
-import S3Door
+import S3API
 import Testing
 
-/// `ops/s3-compatibility.md` tells people what the door does; this holds it to the door.
+/// `ops/reference/s3-compatibility.md` tells users what the door does; this holds it to the door.
 @Suite struct CompatibilityTableTests {
     private struct Row {
         let operation: String
@@ -16,10 +17,7 @@ import Testing
     private static let byField = ["CopyObject": "PutObject", "UploadPartCopy": "UploadPart"]
 
     private static func rows() throws -> [Row] {
-        let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent().path
-        let text = try String(
-            contentsOfFile: path + "/ops/s3-compatibility.md", encoding: .utf8)
+        let text = try Checkout.text("ops/reference/s3-compatibility.md")
         return text.split(separator: "\n").filter { $0.hasPrefix("| `") }.map { line in
             let cells = line.split(separator: "|").map {
                 $0.trimmingCharacters(in: CharacterSet(charactersIn: " `"))

@@ -1,10 +1,10 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct CopyRequestTests {
@@ -14,12 +14,12 @@ import Testing
     }
 
     private static func read(
-        _ fields: [(String, String)], to target: ObjectName
+        _ headers: [(String, String)], to target: ObjectName
     ) throws(S3Refusal) -> CopyRequest {
-        guard let head = parsedHead("PUT", "/photos/b", fields) else {
+        guard let head = parsedHead("PUT", "/photos/b", headers) else {
             throw S3Refusal(.invalidRequest)
         }
-        return try CopyRequest(head.fields, to: target)
+        return try CopyRequest(head.headers, to: target)
     }
 
     private static func head(tag: String = "abc", modified: Int64 = 1_000_000) throws -> ObjectHead
@@ -27,7 +27,7 @@ import Testing
         ObjectHead(
             version: VersionID(rawValue: 1), manifest: ManifestID(rawValue: 1), isInline: false,
             sealedFor: VersionID(rawValue: 1), size: 1, modified: Timestamp(milliseconds: modified),
-            entityTag: try #require(EntityTag(tag)), sha256: nil, checksums: [],
+            etag: try #require(ObjectETag(tag)), sha256: nil, checksums: [],
             attributes: ObjectAttributes())
     }
 
@@ -70,21 +70,21 @@ import Testing
 
     @Test func `metadata is replaced where the client says so, and only there`() throws {
         let target = try Self.name("photos", "b")
-        let fields = [
+        let headers = [
             ("x-amz-copy-source", "photos/a"), ("content-type", "text/plain"),
             ("x-amz-meta-mode", "33188"),
         ]
-        #expect(try Self.read(fields, to: target).options.attributes == nil)
+        #expect(try Self.read(headers, to: target).options.attributes == nil)
         let replaced = try Self.read(
-            fields + [("x-amz-metadata-directive", "REPLACE")], to: target
+            headers + [("x-amz-metadata-directive", "REPLACE")], to: target
         ).options.attributes
         #expect(
             replaced
                 == ObjectAttributes(
                     contentType: "text/plain",
-                    metadata: [ObjectField(name: "mode", value: "33188")]))
+                    metadata: [ObjectHeader(name: "mode", value: "33188")]))
         let refused = code { () throws(S3Refusal) in
-            try Self.read(fields + [("x-amz-metadata-directive", "KEEP")], to: target)
+            try Self.read(headers + [("x-amz-metadata-directive", "KEEP")], to: target)
         }
         #expect(refused == "InvalidArgument")
     }
@@ -128,9 +128,9 @@ import Testing
     func `conditions on the source decide whether it is copied`(
         conditions: [(String, String)], isCopied: Bool
     ) throws {
-        let fields = conditions.map { ("x-amz-copy-source-\($0.0)", $0.1) }
+        let headers = conditions.map { ("x-amz-copy-source-\($0.0)", $0.1) }
         let copy = try Self.read(
-            [("x-amz-copy-source", "photos/a")] + fields, to: try Self.name("photos", "b"))
+            [("x-amz-copy-source", "photos/a")] + headers, to: try Self.name("photos", "b"))
         let refusal = copy.refusal(of: try Self.head())
         #expect(refusal?.code == (isCopied ? nil : "PreconditionFailed"))
     }
@@ -138,7 +138,7 @@ import Testing
     @Test func `the answer is the document that clients read`() throws {
         let copied = CopiedObject(
             version: VersionID(rawValue: 1), modified: Timestamp(milliseconds: 0),
-            entityTag: try #require(EntityTag("abc-2")),
+            etag: try #require(ObjectETag("abc-2")),
             checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4], partCount: 2)],
             sizeBytes: 5)
         #expect(
@@ -155,13 +155,13 @@ import Testing
     // Parts of other objects.
 
     private static func part(_ range: String?) throws(S3Refusal) -> PartCopyRequest {
-        let fields =
+        let headers =
             [("x-amz-copy-source", "photos/a")]
             + (range.map { [("x-amz-copy-source-range", $0)] } ?? [])
-        guard let head = parsedHead("PUT", "/photos/b", fields) else {
+        guard let head = parsedHead("PUT", "/photos/b", headers) else {
             throw S3Refusal(.invalidRequest)
         }
-        return try PartCopyRequest(head.fields)
+        return try PartCopyRequest(head.headers)
     }
 
     /// The source has one byte.

@@ -1,13 +1,13 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct DeleteDocumentTests {
     @Test func `keys to delete are read with what must hold of them`() throws {
-        let tag = try #require(EntityTag("abc"))
+        let tag = try #require(ObjectETag("abc"))
         let document = try DeleteDocument(
             Array(
                 """

@@ -1,7 +1,7 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
-import S3Door
+import S3API
 import Testing
 
 @Suite struct FixedSettingTests {

@@ -1,6 +1,6 @@
 import Gateway
 import HTTPSyntax
-import S3Door
+import S3API
 
 /// The head of a request from its text, as the transport reads it.
 func parsedHead(_ text: String) -> RequestHead? {
@@ -11,10 +11,10 @@ func parsedHead(_ text: String) -> RequestHead? {
 }
 
 /// A head with these fields beside Host.
-func parsedHead(_ method: String, _ target: String, _ fields: [(String, String)] = [])
+func parsedHead(_ method: String, _ target: String, _ headers: [(String, String)] = [])
     -> RequestHead?
 {
-    let lines = fields.map { "\($0.0): \($0.1)\r\n" }.joined()
+    let lines = headers.map { "\($0.0): \($0.1)\r\n" }.joined()
     return parsedHead("\(method) \(target) HTTP/1.1\r\nHost: 127.0.0.1:9000\r\n\(lines)\r\n")
 }
 

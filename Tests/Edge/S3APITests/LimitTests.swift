@@ -1,17 +1,18 @@
+import Checkout
 import Catalog
-import Documents
+import Formats
 import Foundation
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Signing
 import Testing
 import Wire
 
 /// No limit of ours is below one that Amazon S3 documents: a client would find out at the end of an
-/// upload. The table in `ops/s3-compatibility.md` has both, and this holds it to the code.
+/// upload. The table in `ops/reference/s3-compatibility.md` has both, and this holds it to the code.
 @Suite struct LimitTests {
     private static let here: [String: Int] = [
         "bytes of a bucket's name": CatalogLimits.bucketNameBytes.upperBound,
@@ -24,7 +25,7 @@ import Wire
         "bytes of a request's headers": HeadLimits().headBytes,
         "bytes of the headers that are stored": CatalogLimits.storedHeadersBytes,
         "bytes of a content type": CatalogLimits.contentTypeBytes,
-        "keys of one DeleteObjects": DeleteDocument.mostKeys,
+        "keys of one DeleteObjects": DeleteDocument.maxKeys,
         "entries of a page": CatalogLimits.listPage,
         "buckets of a page": BucketListRequest.pageLimit,
         "CORS rules of a bucket": CatalogLimits.crossOriginRules,
@@ -37,10 +38,7 @@ import Wire
     ]
 
     @Test func `every limit is at least what Amazon S3 documents`() throws {
-        let path = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-            .deletingLastPathComponent().deletingLastPathComponent().path
-        let text = try String(
-            contentsOfFile: path + "/ops/s3-compatibility.md", encoding: .utf8)
+        let text = try Checkout.text("ops/reference/s3-compatibility.md")
         var told: Set<String> = []
         for line in text.split(separator: "\n") {
             let cells = line.split(separator: "|").map {

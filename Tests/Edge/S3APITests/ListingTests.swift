@@ -1,8 +1,8 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct ListingTests {
@@ -12,12 +12,12 @@ import Testing
 
     private static func page() throws -> ObjectPage {
         let key = try #require(ObjectKey("a b+é&.txt"))
-        let tag = try #require(EntityTag("9e107d9d372bb6826bd81d3542a419d6"))
+        let tag = try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6"))
         return ObjectPage(
             entries: [
                 ListedObject(
                     key: key, version: VersionID(rawValue: 1), size: 43,
-                    modified: Timestamp(milliseconds: 1_369_353_600_000), entityTag: tag,
+                    modified: Timestamp(milliseconds: 1_369_353_600_000), etag: tag,
                     checksums: [ObjectChecksum(algorithm: .crc32, value: [1, 2, 3, 4])])
             ], commonPrefixes: [Array("p q/".utf8)], next: .afterPrefix(Array("p q/".utf8)))
     }

@@ -3,7 +3,7 @@ import Cryptography
 import Gateway
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 /// The object of these vectors is 5 MiB of "a" and a second part "tail"; its checksums are what
@@ -14,7 +14,7 @@ import Testing
     ]
 
     @Test func `the entity tag of parts is the digest of their digests`() {
-        let tag = ComposedChecksum.entityTag(of: Self.parts.map { MD5.hash($0) })
+        let tag = ComposedChecksum.etag(of: Self.parts.map { MD5.hash($0) })
         #expect(tag == "30dcfd3901d1c613b7fb532281748544-2")
     }
 
@@ -81,7 +81,7 @@ import Testing
         let document = try CompleteDocument(
             Self.document("<Part><ETag>\(tag)</ETag><PartNumber>7</PartNumber></Part>"))
         #expect(document.parts.map(\.number.rawValue) == [7])
-        #expect(document.parts.map(\.entityTag) == ["abc"])
+        #expect(document.parts.map(\.etag) == ["abc"])
     }
 
     @Test func `a part may state its checksum`() throws {

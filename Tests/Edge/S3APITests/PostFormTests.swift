@@ -1,10 +1,10 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Signing
 import Testing
 
@@ -40,7 +40,7 @@ import Testing
             self.size = size
         }
 
-        func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+        func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
             let piece = Array(self.rest.prefix(min(limit, self.size)))
             self.rest = self.rest.dropFirst(piece.count)
             return piece
@@ -51,11 +51,11 @@ import Testing
         _ body: [UInt8], pieces: Int, allowed: ClosedRange<UInt64> = 0...UInt64.max
     ) async throws -> (form: PostForm, file: [UInt8]) {
         let file = FormFile(Pieces(body, of: pieces), try self.decoder())
-        let form = try await file.readFields()
+        let form = try await file.readHeaders()
         file.allowed = allowed
         var bytes: [UInt8] = []
         while true {
-            do throws(BodyFault) {
+            do throws(BodyError) {
                 let next = try await file.next(upTo: 77)
                 if next.isEmpty { return (form, bytes) }
                 bytes += next
@@ -121,7 +121,7 @@ import Testing
                 let (_, file) = try await Self.read(
                     body, pieces: Int.random(in: 1...90, using: &random))
                 #expect(file.count < body.count)
-            } catch { #expect(error is S3Refusal || error is BodyFault) }
+            } catch { #expect(error is S3Refusal || error is BodyError) }
         }
     }
 
@@ -159,7 +159,7 @@ import Testing
         ])
         let put = try PutRequest(form.putHead(), payload: .unsigned)
         #expect(put.options.attributes.contentType == "image/x")
-        #expect(put.options.attributes.metadata == [ObjectField(name: "colour", value: "green")])
+        #expect(put.options.attributes.metadata == [ObjectHeader(name: "colour", value: "green")])
         #expect(
             code { () throws(S3Refusal) in
                 try PutRequest(Self.form([("acl", "public-read")]).putHead(), payload: .unsigned)
@@ -177,7 +177,7 @@ import Testing
         let key = try #require(ObjectKey("a b"))
         let bucket = try #require(BucketName("photos"))
         func success(_ fields: [(String, String)]) throws -> PostForm.Success {
-            try Self.form(fields).success(key, in: bucket, entityTag: "abc")
+            try Self.form(fields).success(key, in: bucket, etag: "abc")
         }
         #expect(try success([]) == .noContent)
         #expect(try success([("success_action_status", "200")]) == .ok)

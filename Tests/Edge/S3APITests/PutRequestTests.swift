@@ -3,7 +3,7 @@ import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Signing
 import Testing
 
@@ -19,7 +19,7 @@ import Testing
         let head = try #require(
             parsedHead("PUT", "/photos/a", [("x-holdfast-chunk-sha256", value)]))
         var chunks: [StatedChunk]?
-        do throws(S3Refusal) { chunks = try PutRequest.statedChunks(head.fields) } catch {
+        do throws(S3Refusal) { chunks = try PutRequest.statedChunks(head.headers) } catch {
             #expect(error.code == "InvalidArgument")
         }
         #expect(chunks?.map(\.sizeBytes) == sizes)
@@ -28,9 +28,9 @@ import Testing
     private static let hash = String(repeating: "a5", count: 32)
 
     private static func read(
-        _ fields: [(String, String)], _ payload: SigV4Payload = .unsigned
+        _ headers: [(String, String)], _ payload: SigV4Payload = .unsigned
     ) throws(S3Refusal) -> PutRequest {
-        guard let head = parsedHead("PUT", "/photos/a", fields) else {
+        guard let head = parsedHead("PUT", "/photos/a", headers) else {
             throw S3Refusal(.internalError)
         }
         return try PutRequest(head, payload: payload)
@@ -50,10 +50,10 @@ import Testing
                 == ObjectAttributes(
                     contentType: "text/plain",
                     headers: [
-                        ObjectField(name: "cache-control", value: "max-age=60"),
-                        ObjectField(name: "content-encoding", value: "gzip"),
-                        ObjectField(name: "expires", value: "Thu, 01 Dec 2033 16:00:00 GMT"),
-                    ], metadata: [ObjectField(name: "color", value: "rosé")]))
+                        ObjectHeader(name: "cache-control", value: "max-age=60"),
+                        ObjectHeader(name: "content-encoding", value: "gzip"),
+                        ObjectHeader(name: "expires", value: "Thu, 01 Dec 2033 16:00:00 GMT"),
+                    ], metadata: [ObjectHeader(name: "color", value: "rosé")]))
         #expect(put.options.stated.sizeBytes == 11)
         #expect(put.options.stated.crc32 == [0x0d, 0x4a, 0x11, 0x85])
         #expect(put.options.stated.md5?.count == 16)
@@ -66,20 +66,20 @@ import Testing
         ([("Range", "bytes=0-")], .none),
     ])
     func `a condition of a write is handed to the catalog`(
-        fields: [(String, String)], expected: ObjectPrecondition
+        headers: [(String, String)], expected: ObjectPrecondition
     ) throws {
         #expect(
-            try Self.read([("Content-Length", "0")] + fields).options.precondition == expected)
+            try Self.read([("Content-Length", "0")] + headers).options.precondition == expected)
     }
 
     /// Some clients always send these.
     @Test func `a field that is empty, or asks for what is so anyway, changes nothing`() throws {
-        let fields = [
+        let headers = [
             ("x-amz-tagging", ""), ("x-amz-acl", ""), ("x-amz-grant-read", ""),
             ("x-amz-storage-class", ""), ("x-amz-website-redirect-location", ""),
             ("x-amz-server-side-encryption", "AES256"), ("x-amz-object-lock-legal-hold", "OFF"),
         ]
-        let put = try Self.read([("Content-Length", "0")] + fields)
+        let put = try Self.read([("Content-Length", "0")] + headers)
         #expect(put.options.attributes == ObjectAttributes())
     }
 
@@ -91,20 +91,20 @@ import Testing
         ])
         #expect(
             put.options.attributes.headers == [
-                ObjectField(name: "cache-control", value: "no-cache,max-age=0"),
-                ObjectField(name: "content-encoding", value: "deflate, gzip"),
+                ObjectHeader(name: "cache-control", value: "no-cache,max-age=0"),
+                ObjectHeader(name: "content-encoding", value: "deflate, gzip"),
             ])
-        #expect(put.options.attributes.metadata == [ObjectField(name: "a", value: "1,2")])
+        #expect(put.options.attributes.metadata == [ObjectHeader(name: "a", value: "1,2")])
     }
 
     @Test func `a write may want another object than the one with a tag`() throws {
-        let tag = try #require(EntityTag("abc"))
+        let tag = try #require(ObjectETag("abc"))
         let put = try Self.read([("Content-Length", "0"), ("If-None-Match", "\"abc\"")])
         #expect(put.options.precondition == .differs(tag))
     }
 
     @Test func `a tag is matched with and without its quotes`() throws {
-        let tag = try #require(EntityTag("9e107d9d372bb6826bd81d3542a419d6"))
+        let tag = try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6"))
         for text in ["\"\(tag)\"", tag.text] {
             let put = try Self.read([("Content-Length", "0"), ("If-Match", text)])
             #expect(put.options.precondition == .matches(tag))
@@ -138,10 +138,10 @@ import Testing
         ([("x-amz-meta-a", String(repeating: "x", count: 2_048))], "MetadataTooLarge"),
     ])
     func `what would be stored as something else is refused`(
-        fields: [(String, String)], expected: String
+        headers: [(String, String)], expected: String
     ) {
-        let length = fields.isEmpty ? [] : [("Content-Length", "1")]
-        #expect(code { () throws(S3Refusal) in try Self.read(length + fields) } == expected)
+        let length = headers.isEmpty ? [] : [("Content-Length", "1")]
+        #expect(code { () throws(S3Refusal) in try Self.read(length + headers) } == expected)
     }
 
     @Test func `an aws-chunked body has the length behind its encoding`() throws {
@@ -170,11 +170,11 @@ import Testing
     @Test func `two statements of one hash must agree`() throws {
         let sum = "uU0nuZNNPgilLlLX2n2r+sSE7+N6U4DukIj3rOLvzek="
         let digest = try #require(Base64.decode(sum))
-        let fields = [("Content-Length", "11"), ("x-amz-checksum-sha256", sum)]
-        let put = try Self.read(fields, .hash(digest))
+        let headers = [("Content-Length", "11"), ("x-amz-checksum-sha256", sum)]
+        let put = try Self.read(headers, .hash(digest))
         #expect(put.form.verifiedElsewhere.map(\.algorithm) == [.sha256])
         let other = [UInt8](repeating: 0, count: 32)
         #expect(
-            code { () throws(S3Refusal) in try Self.read(fields, .hash(other)) } == "BadDigest")
+            code { () throws(S3Refusal) in try Self.read(headers, .hash(other)) } == "BadDigest")
     }
 }

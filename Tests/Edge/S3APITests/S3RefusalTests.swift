@@ -1,18 +1,18 @@
 import Catalog
 import ClusterClient
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
-import S3Door
+import S3API
 import Signing
 import Testing
 
 @Suite struct S3RefusalTests {
     @Test func `every fault of access has its status and code`() throws {
         let bucket = try #require(BucketName("photos"))
-        let table: [(AccessFault, Int, String)] = [
+        let table: [(AccessError, Int, String)] = [
             (.noSuchBucket(bucket), 404, "NoSuchBucket"),
             (.noSuchKey, 404, "NoSuchKey"),
             (.bucketNotEmpty, 409, "BucketNotEmpty"),
@@ -33,10 +33,10 @@ import Testing
             (.outcomeUnknown("x"), 500, "InternalError"),
             (.broken("x"), 500, "InternalError"),
         ]
-        for (fault, status, code) in table {
-            let refusal = S3Refusal(of: fault)
-            #expect(refusal.status.rawValue == UInt16(status), "\(fault)")
-            #expect(refusal.code == code, "\(fault)")
+        for (error, status, code) in table {
+            let refusal = S3Refusal(of: error)
+            #expect(refusal.status.rawValue == UInt16(status), "\(error)")
+            #expect(refusal.code == code, "\(error)")
         }
     }
 

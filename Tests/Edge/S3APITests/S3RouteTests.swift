@@ -2,7 +2,7 @@ import Catalog
 import Gateway
 import HTTPSyntax
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct S3RouteTests {

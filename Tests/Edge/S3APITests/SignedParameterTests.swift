@@ -1,6 +1,6 @@
 import Gateway
 import HTTPSyntax
-import S3Door
+import S3API
 import Testing
 
 /// Headers that clients put into the query of a URL that they sign.
@@ -12,10 +12,10 @@ import Testing
     @Test func `signed parameters count as headers, and those of the signature do not`() throws {
         let head = try #require(parsedHead("PUT", Self.url))
         let counted = try head.addingSignedParameters()
-        #expect(counted.fields.text("x-amz-meta-a") == "b c")
-        #expect(counted.fields.text("x-amz-acl") == "private")
-        #expect(counted.fields.text("x-amz-checksum-crc32") == "AAAAAA==")
-        #expect(counted.fields.count == head.fields.count + 3)
+        #expect(counted.headers.text("x-amz-meta-a") == "b c")
+        #expect(counted.headers.text("x-amz-acl") == "private")
+        #expect(counted.headers.text("x-amz-checksum-crc32") == "AAAAAA==")
+        #expect(counted.headers.count == head.headers.count + 3)
         #expect(Array(counted.path) == Array(head.path))
         // They are no parameters any more, which a write would refuse.
         let query = try S3Query(head.query, isPresigned: true)
@@ -24,7 +24,7 @@ import Testing
 
     @Test func `a parameter and a header of one name must agree`() throws {
         let same = try #require(parsedHead("PUT", Self.url, [("x-amz-acl", "private")]))
-        #expect(try same.addingSignedParameters().fields.all("x-amz-acl").count == 1)
+        #expect(try same.addingSignedParameters().headers.all("x-amz-acl").count == 1)
         let other = try #require(parsedHead("PUT", Self.url, [("x-amz-acl", "public-read")]))
         #expect(
             code { () throws(Refusal) in try other.addingSignedParameters() }
@@ -40,8 +40,8 @@ import Testing
 
     @Test func `more parameters than a head has room for are refused`() throws {
         let long = String(repeating: "a", count: 15_000)
-        let fields = (0..<5).map { ("b\($0)", String(repeating: "b", count: 10_000)) }
-        let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=\(long)", fields))
+        let headers = (0..<5).map { ("b\($0)", String(repeating: "b", count: 10_000)) }
+        let head = try #require(parsedHead("PUT", "/photos/a?x-amz-meta-a=\(long)", headers))
         #expect(
             code { () throws(Refusal) in try head.addingSignedParameters() }
                 == "InvalidArgument")

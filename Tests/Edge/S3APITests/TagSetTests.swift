@@ -1,7 +1,7 @@
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
-import S3Door
+import S3API
 import Testing
 import Wire
 

@@ -1,8 +1,8 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import Primitives
-import S3Door
+import S3API
 import Testing
 
 @Suite struct VersionTests {
@@ -28,7 +28,7 @@ import Testing
         let object = ListedObject(
             key: key, version: VersionID(rawValue: 1), size: 43,
             modified: Timestamp(milliseconds: 1_369_353_600_000),
-            entityTag: try #require(EntityTag("9e107d9d372bb6826bd81d3542a419d6")), checksums: [])
+            etag: try #require(ObjectETag("9e107d9d372bb6826bd81d3542a419d6")), checksums: [])
         let marker = ListedVersion.Content.deleteMarker(
             key, VersionID(rawValue: 0x18000), at: Timestamp(milliseconds: 1_369_353_601_000))
         let page = VersionPage(

@@ -1,7 +1,7 @@
 import Catalog
 import Gateway
 import IORuntime
-import LinkDoor
+import SignedURLs
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
@@ -27,7 +27,7 @@ struct LinkScopesTests {
 
         func currentBucket(
             _ name: BucketName, deadline: Instant
-        ) async throws(AccessFault) -> Bucket {
+        ) async throws(AccessError) -> Bucket {
             try await self.answer(by: deadline)
             guard let bucket = self.state.withLock(\.bucket) else { throw .noSuchBucket(name) }
             return bucket
@@ -35,7 +35,7 @@ struct LinkScopesTests {
 
         func revokedLinks(
             of bucket: BucketName, deadline: Instant
-        ) async throws(AccessFault) -> RevokedLinks? {
+        ) async throws(AccessError) -> RevokedLinks? {
             try await self.answer(by: deadline)
             return self.state.withLock { state in
                 state.listsAsked += 1
@@ -45,9 +45,9 @@ struct LinkScopesTests {
             }
         }
 
-        func user(_ owner: OwnerID, deadline: Instant) -> Person? { nil }
+        func user(_ owner: OwnerID, deadline: Instant) -> User? { nil }
 
-        private func answer(by deadline: Instant) async throws(AccessFault) {
+        private func answer(by deadline: Instant) async throws(AccessError) {
             guard self.state.withLock(\.isSilent) else { return }
             do { try await self.loop.sleep(for: deadline - self.loop.now) } catch {}
             throw .unavailable("no answer before the deadline")
@@ -124,10 +124,10 @@ struct LinkScopesTests {
             metadata.state.withLock { $0.isSilent = true }
             var lastAnswer = heard
             while loop.now - heard < .seconds(10) {
-                do throws(AccessFault) {
+                do throws(AccessError) {
                     let began = loop.now
                     _ = try await scopes.scope(of: Self.name, deadline: began + .seconds(30))
-                    #expect(loop.now - began <= MetadataSilence.patience)
+                    #expect(loop.now - began <= MetadataSilence.timeout)
                     lastAnswer = loop.now
                 } catch { #expect(error == .unavailable("no answer before the deadline")) }
                 try await loop.sleep(for: .milliseconds(100))
@@ -142,7 +142,7 @@ struct LinkScopesTests {
             _ = try await scopes.scope(of: Self.name, deadline: loop.now + .seconds(30))
             metadata.state.withLock { $0.bucket = nil }
             try await loop.sleep(for: .seconds(1))
-            await #expect(throws: AccessFault.noSuchBucket(Self.name)) {
+            await #expect(throws: AccessError.noSuchBucket(Self.name)) {
                 try await scopes.scope(of: Self.name, deadline: loop.now + .seconds(30))
             }
         }

@@ -1,4 +1,4 @@
-import DAVDoor
+import WebDAV
 import Testing
 
 @Suite struct BulkPartsTests {
@@ -30,7 +30,7 @@ import Testing
         let found = try self.read(body, step: step)
         // What looks like a delimiter belongs to the file.
         #expect(found.map { String(decoding: $0.bytes, as: UTF8.self) } == ["1\r\n--b\r\n3", ""])
-        #expect(found.map { $0.fields["x-file-path"] } == ["/ä b", "/c"])
+        #expect(found.map { $0.headers["x-file-path"] } == ["/ä b", "/c"])
     }
 
     @Test(arguments: [
@@ -40,16 +40,16 @@ import Testing
     func `a malformed body is refused`(body: String) throws {
         var parts = try self.parts()
         parts.take(Array(body.utf8))
-        #expect(throws: BulkParts.Fault.malformed) { try parts.next() }
+        #expect(throws: BulkParts.Failure.malformed) { try parts.next() }
     }
 
     @Test func `long files and long heads are refused`() throws {
         var parts = try self.parts()
         parts.take(Array("--b\r\nContent-Length: \(BulkParts.partBytes + 1)\r\n\r\n".utf8))
-        #expect(throws: BulkParts.Fault.tooLarge) { try parts.next() }
+        #expect(throws: BulkParts.Failure.tooLarge) { try parts.next() }
         parts = try self.parts()
         parts.take(Array("--b\r\nX: \(String(repeating: "x", count: 20_000))".utf8))
-        #expect(throws: BulkParts.Fault.tooLarge) { try parts.next() }
+        #expect(throws: BulkParts.Failure.tooLarge) { try parts.next() }
     }
 
     @Test(arguments: ["multipart/form-data; boundary=b", "multipart/related", "text/plain"])

@@ -1,5 +1,5 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import Testing
 
 @Suite struct ChunkPlanTests {

@@ -1,5 +1,5 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import Primitives
 import Testing
 import Wire
@@ -9,13 +9,13 @@ import Wire
 
     /// A lock on an item of the drive `ada`, below the folders with these numbers.
     private func lock(
-        _ token: String, on lineage: [UInt64], isDeep: Bool = false, isShared: Bool = false,
-        of person: String = "ada"
+        _ token: String, on ancestors: [UInt64], isDeep: Bool = false, isShared: Bool = false,
+        of user: String = "ada"
     ) throws -> DAVLock {
         DAVLock(
-            token: token, person: try #require(PersonName(person)),
+            token: token, user: try #require(UserName(user)),
             drive: try #require(BucketName("ada")),
-            lineage: lineage.map(ItemNumber.init(rawValue:)), isDeep: isDeep, isShared: isShared,
+            ancestors: ancestors.map(ItemNumber.init(rawValue:)), isDeep: isDeep, isShared: isShared,
             owner: "", ends: Self.start + .seconds(60))
     }
 
@@ -55,13 +55,13 @@ import Wire
             self.granted((shared + [exclusive]).map { ($0, Self.start) }) == [true, true, false])
     }
 
-    @Test func `only the person who made a lock can renew it, and not after its end`() throws {
+    @Test func `only the user who made a lock can renew it, and not after its end`() throws {
         var table = LockTable()
         let lock = try self.lock("a", on: [1, 2])
         _ = table.insert(lock, at: Self.start)
         let end = Self.start + .seconds(90)
-        let carl = try #require(PersonName("carl"))
-        let renewed = [(carl, Self.start), (lock.person, Self.start), (lock.person, end)].map {
+        let carl = try #require(UserName("carl"))
+        let renewed = [(carl, Self.start), (lock.user, Self.start), (lock.user, end)].map {
             table.renew("a", of: $0, seconds: 90, at: $1)?.ends
         }
         #expect(renewed == [nil, end, nil])
@@ -71,7 +71,7 @@ import Wire
         var table = LockTable()
         let lock = try self.lock("a", on: [1, 2])
         _ = table.insert(lock, at: Self.start)
-        let renewed = table.renew("a", of: lock.person, seconds: 2, at: Self.start)
+        let renewed = table.renew("a", of: lock.user, seconds: 2, at: Self.start)
         #expect(renewed?.ends == lock.ends)
     }
 
@@ -114,7 +114,7 @@ import Wire
         let time = Timestamp(milliseconds: 1_700_000_000_500)
         for (isDeep, isShared) in [(false, false), (true, false), (false, true), (true, true)] {
             let token = LockToken(
-                Array(0..<16), of: try #require(PersonName("ada-2")),
+                Array(0..<16), of: try #require(UserName("ada-2")),
                 on: ItemNumber(rawValue: 77), at: time, isDeep: isDeep, isShared: isShared)
             #expect(LockToken(token.text) == token)
             let start = "opaquelocktoken:00010203-0405-0607-0809-0a0b0c0d0e0f/ada-2/"

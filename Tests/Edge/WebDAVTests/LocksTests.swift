@@ -1,5 +1,5 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import IORuntime
 import Primitives
 import SimulatedRuntime
@@ -53,7 +53,7 @@ private final class Edges: Sendable {
 }
 
 @Suite struct LocksTests {
-    private static let lineage = [1, 2, 3].map(ItemNumber.init(rawValue:))
+    private static let ancestors = [1, 2, 3].map(ItemNumber.init(rawValue:))
 
     private func run(
         edges count: Int,
@@ -73,15 +73,15 @@ private final class Edges: Sendable {
     }
 
     /// An exclusive lock on the folder `2`.
-    private static func lock(of person: String, at locks: Locks) throws -> DAVLock {
+    private static func lock(of user: String, at locks: Locks) throws -> DAVLock {
         let environment = locks.environment
-        let person = try #require(PersonName(person))
+        let user = try #require(UserName(user))
         let token = LockToken(
-            environment.randomBytes(16), of: person, on: Self.lineage[1],
+            environment.randomBytes(16), of: user, on: Self.ancestors[1],
             at: environment.wallClock, isDeep: true, isShared: false)
         return DAVLock(
-            token: token.text, person: person,
-            drive: try #require(BucketName("ada")), lineage: Array(Self.lineage[..<2]),
+            token: token.text, user: user,
+            drive: try #require(BucketName("ada")), ancestors: Array(Self.ancestors[..<2]),
             isDeep: true, isShared: false, owner: "",
             ends: environment.now + .seconds(600))
     }
@@ -124,12 +124,12 @@ private final class Edges: Sendable {
             let lock = try Self.lock(of: "ada", at: edges[0])
             #expect(edges[0].insert(lock))
             edges.withoutNetwork {
-                _ = edges[active].renew(lock.token, of: lock.person, seconds: 900)
-                edges[active].place(lock, at: Self.lineage)
+                _ = edges[active].renew(lock.token, of: lock.user, seconds: 900)
+                edges[active].place(lock, at: Self.ancestors)
             }
             let latest = edges[active].with { $0.all(at: $1) }
             #expect(
-                latest.allSatisfy { $0.ends > lock.ends } && latest.map(\.lineage) == [Self.lineage]
+                latest.allSatisfy { $0.ends > lock.ends } && latest.map(\.ancestors) == [Self.ancestors]
             )
             try await loop.sleep(for: .seconds(5))
             for edge in 0..<2 { #expect(edges[edge].with { $0.all(at: $1) } == latest) }
@@ -157,7 +157,7 @@ private final class Edges: Sendable {
             for edge in 0..<2 {
                 edges.restart(edge, on: loop)
                 try await loop.sleep(for: .seconds(5))
-                edges[edge].takeUp(lock.token, of: lock.person, on: Self.lineage, in: lock.drive)
+                edges[edge].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
                 #expect(Self.known(to: edges[edge]).isEmpty)
             }
         }
@@ -171,16 +171,16 @@ private final class Edges: Sendable {
             edges.restart(0, on: loop)
             #expect(Self.known(to: edges[0]).isEmpty)
             // Others can read tokens, too.
-            let carl = try #require(PersonName("carl"))
-            edges[0].takeUp(lock.token, of: carl, on: Self.lineage, in: lock.drive)
+            let carl = try #require(UserName("carl"))
+            edges[0].takeUp(lock.token, of: carl, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]).isEmpty)
             // The lock holds for everything in the folder.
-            edges[0].takeUp(lock.token, of: lock.person, on: Self.lineage, in: lock.drive)
+            edges[0].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]) == [lock.token])
             #expect(!edges[0].insert(try Self.lock(of: "carl", at: edges[0])))
             // Once given up, it stays so.
             edges[0].remove(lock.token)
-            edges[0].takeUp(lock.token, of: lock.person, on: Self.lineage, in: lock.drive)
+            edges[0].takeUp(lock.token, of: lock.user, on: Self.ancestors, in: lock.drive)
             #expect(Self.known(to: edges[0]).isEmpty)
         }
     }
@@ -193,7 +193,7 @@ private final class Edges: Sendable {
             edges.restart(0, on: loop)
             let new = try Self.lock(of: "carl", at: edges[0])
             #expect(edges[0].insert(new))
-            edges[0].takeUp(old.token, of: old.person, on: Self.lineage, in: old.drive)
+            edges[0].takeUp(old.token, of: old.user, on: Self.ancestors, in: old.drive)
             #expect(Self.known(to: edges[0]) == [new.token])
         }
     }

@@ -1,5 +1,5 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import DriveAccess
 import Primitives
 import Testing
@@ -58,7 +58,7 @@ import Testing
         )
         let before = Self.table(MountPlan.mounts(for: [old], after: Self.table([]), taken: []))
         #expect(Self.names([new], after: before) == ["plans (anna 2)"])
-        let ended = SetMounts([], of: try #require(PersonName("bob")), replacing: before)
+        let ended = SetMounts([], of: try #require(UserName("bob")), replacing: before)
         let after = MountTable(
             revision: before.revision, mounts: [], formerNames: ended.formerNames)
         #expect(Self.names([old, new], after: after) == ["Plans (anna 2)", "plans (anna 3)"])
@@ -91,7 +91,7 @@ import Testing
     }
 
     @Test func `a path leads into the mount that has its first name`() throws {
-        let anna = try #require(PersonName("anna"))
+        let anna = try #require(UserName("anna"))
         let mount = MountedItem(
             try Self.item("carl"), named: try #require(ItemName("Plans")), from: .share)
         func path(_ text: String) throws -> DAVPath {

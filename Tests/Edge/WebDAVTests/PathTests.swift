@@ -1,11 +1,11 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import HTTPSyntax
 import Testing
 
 @Suite struct PathTests {
     private func path(_ text: String) throws -> DAVPath {
-        try DAVPath(Array(text.utf8)[...], for: try #require(PersonName("ada")))
+        try DAVPath(Array(text.utf8)[...], for: try #require(UserName("ada")))
     }
 
     @Test(arguments: [

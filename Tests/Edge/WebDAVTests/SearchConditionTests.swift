@@ -1,5 +1,5 @@
-import DAVDoor
-import Documents
+import WebDAV
+import Formats
 import Testing
 
 @Suite struct SearchConditionTests {

@@ -1,5 +1,5 @@
 import Catalog
-import DAVDoor
+import WebDAV
 import Primitives
 import Testing
 
@@ -33,8 +33,8 @@ import Testing
     }
 
     private func transfer(_ file: State) {
-        let lineage = [self.root, self.outer, self.inner, file].map(\.number)
-        self.seen.noteCopy(of: file, at: lineage, on: self.device)
+        let ancestors = [self.root, self.outer, self.inner, file].map(\.number)
+        self.seen.noteCopy(of: file, at: ancestors, on: self.device)
     }
 
     /// Whether deleting the first item, which is in the root, takes the last one. Each is in the one before it.
@@ -58,8 +58,8 @@ import Testing
         // The file changes at 11. The client lists `outer` at 12, and then moves `inner` into it.
         self.list(self.root, Self.folder(2, change: 12))
         let file = Self.file(revision: 11)
-        let lineage = [self.root, self.outer, self.inner, file].map(\.number)
-        #expect(self.seen.verdict(on: file, at: lineage, for: self.device) == .unseen)
+        let ancestors = [self.root, self.outer, self.inner, file].map(\.number)
+        #expect(self.seen.verdict(on: file, at: ancestors, for: self.device) == .unseen)
     }
 
     @Test func `each run with a refusal gives the folders above it a new tag`() {

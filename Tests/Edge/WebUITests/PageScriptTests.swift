@@ -1,4 +1,4 @@
-import PageDoor
+import WebUI
 import Testing
 
 @Suite struct PageScriptTests {

@@ -1,4 +1,4 @@
-"""The runbook for backups, carried out as it is written: people and their files move to another cluster.
+"""The runbook for backups, carried out as it is written: users and their files move to another cluster.
 
 usage: backup.py HOLDFAST CLUSTER_DIRECTORY RUNBOOK DIRECTORY     the last is empty
 """
@@ -41,17 +41,17 @@ def carry_out(lines, of):
     return done.stdout
 
 
-def files_of(person, folder):
+def files_of(user, folder):
     """The contents of all files below a folder by their paths, and the paths of folders. Of files whose device told no
     time, a backup keeps that of the upload in seconds."""
     found = {}
-    for file in person.send("GET", f"files/{folder}/children?limit=1000")["files"]:
+    for file in user.send("GET", f"files/{folder}/children?limit=1000")["files"]:
         found[file["path"]] = None
         if file["kind"] == "folder":
-            found |= files_of(person, file["id"])
+            found |= files_of(user, file["id"])
         else:
             found[file["path"]] = (
-                person.send("GET", f"content/{file['path']}"), file["modified_at"][:20],
+                user.send("GET", f"content/{file['path']}"), file["modified_at"][:20],
                 file["mime_type"])
     return found
 
@@ -99,7 +99,7 @@ drives = {drive["name"]: (drive["role"], drive["quota_bytes"]) for drive in ada.
 all_drives = {"admin", "eve", "ada", "bob", "boss", "dan", "crew", "crew-plans", "gone"}
 assert set(os.listdir(f"{backup}/drives")) == all_drives == {"admin", "eve", *drives}, drives
 
-# Another cluster, with the same people and files.
+# Another cluster, with the same users and files.
 make, restore = commands("Restore")[:2]
 make += f" --nodes 3 --base-port {first_port + 500}"
 try:
@@ -120,10 +120,10 @@ try:
     for drive in ("crew", "crew-plans", "gone"):
         assert again.send("GET", f"content/{drive}/file") == drive.encode()
     assert again.send("GET", f"changes?folder={root_folder}&since={urllib.parse.quote(cursor)}")["reset"]
-    people = subprocess.run(
-        [program, "person", "list", "--dir", restored], capture_output=True, text=True, timeout=60,
+    users = subprocess.run(
+        [program, "user", "list", "--dir", restored], capture_output=True, text=True, timeout=60,
         check=True).stdout.splitlines()
-    assert people == ["ada", "admin  administrator", "eve  administrator  disabled"], people
+    assert users == ["ada", "admin  administrator", "eve  administrator  disabled"], users
 finally:
     subprocess.run(
         [f"{root}/cluster/down", "--dir", restored, "--wipe"], capture_output=True, check=True,

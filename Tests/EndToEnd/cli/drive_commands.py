@@ -1,4 +1,4 @@
-"""The commands for drives, as people use them after holdfast login.
+"""The commands for drives, as users use them after holdfast login.
 
 usage: drive_commands.py HOLDFAST CLUSTER_DIRECTORY
 """
@@ -17,7 +17,7 @@ import urllib.request
 from files_client import Client, cluster, edges, operate, program
 
 
-class Person:
+class User:
     """Somebody at a machine of their own, where they are signed in."""
 
     def __init__(self, name, edge, *options):
@@ -67,7 +67,7 @@ def wait(holds, seconds=10):
         time.sleep(0.05)
 
 
-ada, bob = Person("ada", 0), Person("bob", 1)
+ada, bob = User("ada", 0), User("bob", 1)
 
 # Versions.
 ada.put("ada/notes/plan", "first")
@@ -131,11 +131,11 @@ assert ada.lines("trash") == []
 assert "can't be moved or deleted" in ada.run("rm", "--recursive", "ada", status=1)
 
 # Sharing.
-assert ada.lines("share", "ada/notes") == [{"person": "ada", "role": "owner"}]
+assert ada.lines("share", "ada/notes") == [{"user": "ada", "role": "owner"}]
 ada.run("share", "ada/notes", "--with", "bob", "--role", "editor")
 ada.run("share", "ada/notes/plan", "--with", "bob")
 owner, editor, viewer = ada.lines("share", "ada/notes/plan")
-assert (editor["person"], editor["role"], editor["path"]) == ("bob", "editor", "ada/notes")
+assert (editor["user"], editor["role"], editor["path"]) == ("bob", "editor", "ada/notes")
 assert (viewer["role"], viewer["path"]) == ("viewer", "ada/notes/plan")
 assert len(ada.lines("share", "--by-me")) == 2
 assert "bob" in ada.run("share", "--by-me") and "ada/notes" in ada.run("share", "ada/notes")
@@ -156,7 +156,7 @@ ada.run("share", "ada/notes", "--with", "bob")
 versions = len(ada.lines("versions", "ada/notes/plan"))
 ada.run("mv", "--quiet", "ada/notes", "ada/new notes")
 assert len(ada.lines("versions", "ada/new notes/plan")) == versions > 1
-assert {"bob"} < {share["person"] for share in ada.lines("share", "ada/new notes")} | {"x"}
+assert {"bob"} < {share["user"] for share in ada.lines("share", "ada/new notes")} | {"x"}
 ada.run("mv", "--quiet", "ada/new notes/plan", "ada/")
 ada.run("mv", "--quiet", "ada/plan", "ada/new notes/the plan")
 ada.run("mv", "--quiet", "ada/new notes/the plan", "ada/new notes/plan")
@@ -209,10 +209,10 @@ assert "1 of 1 downloads" in ada.run("link", "ada/notes/plan", "--list")
 
 
 # What others share is used by its id, which ls shows.
-def place(person, name):
-    """The path of something that is shared with a person, once they know of it."""
+def place(user, name):
+    """The path of something that is shared with a user, once they know of it."""
     def found():
-        return [line["path"] for line in person.lines("ls") if line.get("name") == name]
+        return [line["path"] for line in user.lines("ls") if line.get("name") == name]
     wait(found)
     return found()[0]
 
@@ -257,7 +257,7 @@ assert ada.run("cat", "ada/inbox/letter") == "dear ada"
 bob.run("cat", f"{inbox}/letter", status=4)
 
 # Teams.
-carol = Person("carol", 2, "--administrator")
+carol = User("carol", 2, "--administrator")
 assert "administrators" in bob.run("team", "create", "gang", status=5)
 carol.run("team", "create", "crew", "--quota", "1000000000")
 carol.run("team", "drive", "crew", "crew-photos")
@@ -266,7 +266,7 @@ carol.run("team", "add", "crew", "ada", "--role", "manager")
 time.sleep(1.1)
 assert "bob is now viewer in crew" in ada.run("team", "add", "crew", "bob", "--role", "viewer")
 time.sleep(1.1)
-members = {line["person"]: line["role"] for line in bob.lines("team", "members", "crew")}
+members = {line["user"]: line["role"] for line in bob.lines("team", "members", "crew")}
 assert members == {"ada": "manager", "bob": "viewer"}, members
 assert [(line["team"], line["members"]) for line in ada.lines("team", "list")] == [("crew", 2)]
 assert "ada" in carol.run("team", "list")
@@ -288,7 +288,7 @@ assert carol.run("cat", "crew/plans/a") == "ours"
 # The log of a drive.
 actions = ada.lines("audit")
 assert {"signedIn", "created", "shared", "linkCreated"} <= {line["action"] for line in actions}
-assert {"ada", "bob"} <= {line["person"] for line in actions}
+assert {"ada", "bob"} <= {line["user"] for line in actions}
 assert ada.lines("audit", "ada", "--last", "2") == actions[:2]
 assert "command line" in ada.run("audit", "--last", "5")
 bob.run("audit", "ada", status=4)
@@ -427,8 +427,8 @@ def code(secret):
 
 
 # With a second factor, login needs a code.
-secret = carol.client.send("POST", "me/second-factor", {}, None)["secret"]
-recovery = carol.client.send("PUT", "me/second-factor", {
+secret = carol.client.send("POST", "me/two-factor", {}, None)["secret"]
+recovery = carol.client.send("PUT", "me/two-factor", {
     "secret": secret, "code": code(secret),
 }, None)["recovery_codes"]
 again = [
@@ -455,4 +455,4 @@ assert "holdfast login" in ada.run("link", "ada/notes", "--label", "x", status=2
 ada.run("logout")
 assert not os.path.exists(os.path.join(ada.home, ".config/holdfast/session"))
 assert "holdfast login" in ada.run("trash", status=2)
-print("the commands do with drives what people want")
+print("the commands do with drives what users want")

@@ -1,4 +1,4 @@
-"""People, their sessions and their drives, through the files API of a real cluster.
+"""Users, their sessions and their drives, through the files API of a real cluster.
 
 usage: drives.py HOLDFAST CLUSTER_DIRECTORY
 """
@@ -13,7 +13,7 @@ import time
 
 from files_client import Client, cluster, edges, operate, program, sign_in, wait
 
-# People.
+# Users.
 password = operate("add", "ada")
 assert len(password) >= 16
 assert "has the name ada already" in operate("add", "ada", fails=True)
@@ -69,7 +69,7 @@ for stranger in ("http://127.0.0.1:1", f"https://{edges[1]}", f"http://localhost
         assert grant(stranger, path=path)["Credentials"] is None, (stranger, path)
         assert grant(stranger, "OPTIONS", path, **question) == refused, (stranger, path)
 
-# What people store never runs as a part of the page, whichever way it is opened.
+# What users store never runs as a part of the page, whichever way it is opened.
 ada.send("PUT", "content/ada/page.html", b"<script>1</script>", status=201)
 for path in ("content/ada/page.html", "/ada/page.html"):
     ada.send("GET", path)
@@ -161,8 +161,8 @@ for path in ("files?path=ada", f"files/{note['id']}", "content/ada/copy.txt"):
 assert boss.send("GET", "trash?drive=ada")["files"] == []
 boss.send("PUT", "content/ada/copy.txt", b"mine", status=404)
 boss.send("DELETE", f"files/{note['id']}", status=404)
-assert {person["username"] for person in boss.send("GET", "people")["people"]} >= {"ada", "boss"}
-ada.send("GET", "people", status=403)
+assert {user["username"] for user in boss.send("GET", "users")["users"]} >= {"ada", "boss"}
+ada.send("GET", "users", status=403)
 ada.send("GET", "nothing", status=404)
 ada.send("POST", "me", status=405)
 
@@ -204,7 +204,7 @@ ada = sign_in("ada", password, edge=4)
 assert ada.send("GET", "content/ada/copy.txt") == text
 operate("promote", "ada")
 wait("ada is an administrator", lambda: ada.send("GET", "me")["administrator"])
-ada.send("GET", "people")
+ada.send("GET", "users")
 for name in ("admin", "boss"):
     operate("demote", name)
 assert "only administrator" in operate("demote", "ada", fails=True)
@@ -212,7 +212,7 @@ for name in ("admin", "boss"):
     operate("promote", name)
 operate("demote", "ada")
 wait("ada is none", lambda: not ada.send("GET", "me")["administrator"])
-ada.send("GET", "people", status=403)
+ada.send("GET", "users", status=403)
 
 # The command line, and every tool that speaks S3, use drives by path.
 home = tempfile.mkdtemp()
@@ -269,4 +269,4 @@ assert [line.split()[-1] for line in listed.splitlines()] == ["CASE/ONE", "CASE/
 ada.send("PUT", "/ada/CASE/two", x_amz_copy_source="/ada/CASE/two",
          x_amz_metadata_directive="REPLACE", x_amz_meta_color="red")
 assert ada.send("GET", "/ada/CASE/two") == b"two" and ada.headers["x-amz-meta-color"] == "red"
-print("people have their files")
+print("users have their files")

@@ -17,7 +17,7 @@ edges = [urllib.parse.urlsplit(edge).netloc for edge in os.environ["HOLDFAST_EDG
 
 def operate(*words, fails=False):
     done = subprocess.run(
-        [program, "person", *words, "--dir", cluster], capture_output=True, text=True, timeout=60)
+        [program, "user", *words, "--dir", cluster], capture_output=True, text=True, timeout=60)
     assert (done.returncode != 0) == fails, (words, done)
     return done.stderr if fails else done.stdout.strip()
 

@@ -123,7 +123,7 @@ for prefix in ("/files", "/dropbox/v1/files"):
     for answer in nameless:
         assert answer["name"].startswith("upload-") and answer["name"].endswith(".txt"), answer
 
-    # Sharing with one person, and with a list of them.
+    # Sharing with one user, and with a list of them.
     share = {"file_id": small["file_id"], "shared_with": "bob", "permissions": "read"}
     answer = ada.send("POST", f"{prefix}/share", share, status=201)
     assert answer["share_id"] and answer["status"], answer

@@ -16,33 +16,33 @@ import time
 
 from files_client import Client, edges, operate, sign_in
 
-people = {"nobody": Client()}
+users = {"nobody": Client()}
 for name, words in (
         ("owner", ()), ("stranger", ()), ("administrator", ("--administrator",)), ("viewer", ()),
         ("editor", ()), ("uploader", ()), ("member", ()), ("leader", ())):
     password = operate("add", f"the-{name}", *words)
-    people[name] = sign_in(f"the-{name}", password)
+    users[name] = sign_in(f"the-{name}", password)
     if name == "owner":
-        people["reading session"] = sign_in("the-owner", password, scope={"role": "viewer"})
-        folder = people[name].send("POST", "folders", {"path": "the-owner/inner"}, status=201)["id"]
-        people["folder session"] = sign_in("the-owner", password, scope={"folder": folder})
+        users["reading session"] = sign_in("the-owner", password, scope={"role": "viewer"})
+        folder = users[name].send("POST", "folders", {"path": "the-owner/inner"}, status=201)["id"]
+        users["folder session"] = sign_in("the-owner", password, scope={"folder": folder})
 operate("add", "the-guest")
-owner, leader = people["owner"], people["leader"]
+owner, leader = users["owner"], users["leader"]
 for role in ("viewer", "editor", "uploader"):
     owner.send("POST", "files/the-owner:1/grants", {"username": f"the-{role}", "role": role}, status=201)
 # The drive of a team is the same to its members as the owner's to others.
-administrator = people["administrator"]
+administrator = users["administrator"]
 administrator.send("POST", "teams", {"name": "the-team"}, status=201)
 for name, role in (("member", "viewer"), ("leader", "manager")):
     administrator.send("PUT", f"teams/the-team/members/the-{name}", {"role": role}, status=204)
 link = owner.send("POST", f"files/{folder}/links", {}, status=201)
-people["link"] = Client(link["path"].split("/")[-1])
+users["link"] = Client(link["path"].split("/")[-1])
 
 
 def are_told():
-    shares = [people[role].send("GET", "shares/with-me")["shares"] for role in ("viewer", "editor", "uploader")]
+    shares = [users[role].send("GET", "shares/with-me")["shares"] for role in ("viewer", "editor", "uploader")]
     return all(shares) and all(
-        len(people[name].send("GET", "drives")["drives"]) == 2 for name in ("member", "leader"))
+        len(users[name].send("GET", "drives")["drives"]) == 2 for name in ("member", "leader"))
 
 
 deadline = time.monotonic() + 10
@@ -111,7 +111,7 @@ def archive():
 # Whoever may change these is told that the current password is missing. Checking one takes long.
 new_password = {"password": "long enough"}
 factor = {"code": "000000", "secret": "A" * 32}
-# Nobody, the owner, a stranger, an administrator. People who view and edit the owner's drive, or only add to it. People
+# Nobody, the owner, a stranger, an administrator. Users who view and edit the owner's drive, or only add to it. Users
 # who view and manage the drive of their team, which is the one that they are asked about. Sessions of the owner that
 # may only read, or only use one folder. A link opens no API, so it is the same as nobody.
 columns = (
@@ -134,7 +134,7 @@ beginners = (401, 200, 404, 404, 404, 404, 404, 404, 200, 403, 404)
 
 
 def with_status(statuses, status):
-    """The same people may, and get another status."""
+    """The same users may, and get another status."""
     return tuple(status if known < 300 else known for known in statuses)
 
 
@@ -146,22 +146,22 @@ table = {
     "get me": (lambda: ("GET", "me", None), everybody),
     "patch me": (lambda: ("PATCH", "me", {"display_name": "Somebody"}), accounts),
     "put me/password": (lambda: ("PUT", "me/password", new_password), with_status(accounts, 400)),
-    "get me/second-factor": (lambda: ("GET", "me/second-factor", None), accounts),
-    "post me/second-factor": (lambda: ("POST", "me/second-factor", None), account_makers),
-    "put me/second-factor": (
-        lambda: ("PUT", "me/second-factor", factor), with_status(accounts, 400)),
-    "delete me/second-factor": (lambda: ("DELETE", "me/second-factor", None), with_status(accounts, 204)),
+    "get me/two-factor": (lambda: ("GET", "me/two-factor", None), accounts),
+    "post me/two-factor": (lambda: ("POST", "me/two-factor", None), account_makers),
+    "put me/two-factor": (
+        lambda: ("PUT", "me/two-factor", factor), with_status(accounts, 400)),
+    "delete me/two-factor": (lambda: ("DELETE", "me/two-factor", None), with_status(accounts, 204)),
     "post me/reauthenticate": (lambda: ("POST", "me/reauthenticate", {"code": "0"}), with_status(accounts, 400)),
-    "get people": (lambda: ("GET", "people", None), administrators),
-    "post people": (
-        lambda: ("POST", "people", {"username": new("person")}), with_status(administrators, 201)),
-    "patch people/{}": (
-        lambda: ("PATCH", "people/the-guest", {"display_name": "Guest"}),
+    "get users": (lambda: ("GET", "users", None), administrators),
+    "post users": (
+        lambda: ("POST", "users", {"username": new("user")}), with_status(administrators, 201)),
+    "patch users/{}": (
+        lambda: ("PATCH", "users/the-guest", {"display_name": "Guest"}),
         with_status(administrators, 204)),
-    "delete people/{}": (
-        lambda: ("DELETE", "people/not-there?heir=nobody", None), with_status(administrators, 404)),
-    "post people/{}/invitation": (
-        lambda: ("POST", "people/not-there/invitation", None), with_status(administrators, 404)),
+    "delete users/{}": (
+        lambda: ("DELETE", "users/not-there?heir=nobody", None), with_status(administrators, 404)),
+    "post users/{}/invitation": (
+        lambda: ("POST", "users/not-there/invitation", None), with_status(administrators, 404)),
     "post invitations": (
         lambda: ("POST", "invitations", {"username": "the-guest"}), (400,) * 11),
     "get access-keys": (lambda: ("GET", "access-keys", None), accounts),
@@ -196,8 +196,8 @@ table = {
     "get files/{}/children": (lambda: ("GET", f"files/{drive}:1/children", None), readers),
     "post files/{}/copy": (
         lambda: ("POST", f"files/{fresh()}/copy", {"path": f"{drive}/{new()}"}), makers),
-    "get files/{}/picture": (lambda: ("GET", f"files/{picture()}/picture", None), readers),
-    "head files/{}/picture": (lambda: ("HEAD", f"files/{picture()}/picture", None), readers),
+    "get files/{}/thumbnail": (lambda: ("GET", f"files/{picture()}/thumbnail", None), readers),
+    "head files/{}/thumbnail": (lambda: ("HEAD", f"files/{picture()}/thumbnail", None), readers),
     "get files/{}/versions": (lambda: ("GET", f"files/{fresh()}/versions", None), readers),
     "post files/{}/versions/{}/restore": (
         lambda: ("POST", "files/{}/versions/{}/restore".format(*version()), None), writers),
@@ -307,8 +307,8 @@ def hides(operation, make):
     if drive not in path and not (isinstance(body, dict) and drive in json.dumps(body)):
         return
     other = json.loads(json.dumps(body).replace(drive, "not-there")) if isinstance(body, dict) else body
-    present = answer(people["stranger"], method, path, body)
-    absent = answer(people["stranger"], method, path.replace(drive, "not-there"), other)
+    present = answer(users["stranger"], method, path, body)
+    absent = answer(users["stranger"], method, path.replace(drive, "not-there"), other)
     if present != absent:
         wrong.append(f"{operation} tells strangers of a drive: {present}, but {absent}")
 
@@ -320,9 +320,9 @@ for operation, (make, statuses) in table.items():
     for name in order:
         of_team = name in ("member", "leader")
         drive, keeper = ("the-team", leader) if of_team else ("the-owner", owner)
-        check(operation, name, people[name], make, statuses[columns.index(name)])
+        check(operation, name, users[name], make, statuses[columns.index(name)])
     drive, keeper = "the-owner", owner
-    check(operation, "link", people["link"], make, statuses[0])
+    check(operation, "link", users["link"], make, statuses[0])
 
 # In a batch, everybody may do what they may do one by one.
 for action, single, make in (
@@ -332,7 +332,7 @@ for action, single, make in (
     for name, status in zip(columns[1:], table[single][1][1:]):
         drive, keeper = ("the-team", leader) if name in ("member", "leader") else ("the-owner", owner)
         change = {"action": action, "id": make(new()), "parent_id": f"{drive}:1", "name": new()}
-        (result,) = people[name].send("POST", "batch", {"changes": [change]})["results"]
+        (result,) = users[name].send("POST", "batch", {"changes": [change]})["results"]
         found = result["problem"]["status"] if "problem" in result else 200
         if found != (200 if status < 300 else status):
             wrong.append(f"{name}: {action} in a batch: {result}, not {status}")
@@ -340,7 +340,7 @@ drive, keeper = "the-owner", owner
 assert not wrong, "\n".join(wrong)
 
 # Within its folder the session may do everything that it may not do elsewhere.
-inner = people["folder session"]
+inner = users["folder session"]
 file = inner.send("PUT", f"content/{folder}/file", b"secret", status=201)
 assert file["path"] == f"{folder}/file" and file["parent_id"] == folder, file
 assert inner.send("GET", f"content/{folder}/file") == b"secret"
@@ -384,7 +384,7 @@ versioning = b"<VersioningConfiguration><Status>Enabled</Status></VersioningConf
 
 def check_s3(name, drive, status, method, path, edge):
     connection = http.client.HTTPConnection(edges[edge % len(edges)], timeout=30)
-    headers = {"Authorization": f"Bearer {people[name].token}"} if people[name].token else {}
+    headers = {"Authorization": f"Bearer {users[name].token}"} if users[name].token else {}
     connection.request(
         method, f"/{drive}{path}", versioning if "versioning" in path else b"x" if method == "PUT" else None, headers)
     answer = connection.getresponse()
@@ -393,7 +393,7 @@ def check_s3(name, drive, status, method, path, edge):
 
 
 for (method, path), (status, allowed) in s3_table.items():
-    for place, name in enumerate(sorted(people, key=lambda name: name == "owner")):
+    for place, name in enumerate(sorted(users, key=lambda name: name == "owner")):
         check_s3(name, "the-owner", status if name in allowed else 403, method, path, place)
         # Members have the same roles in the drive of their team.
         role = {"member": "viewer", "leader": "editor"}.get(name)

@@ -1,4 +1,4 @@
-"""People invite, share and search, through the files API of a real cluster.
+"""Users invite, share and search, through the files API of a real cluster.
 
 usage: sharing.py HOLDFAST CLUSTER_DIRECTORY
 """
@@ -12,10 +12,10 @@ from files_client import Client, edges, operate, sign_in, wait
 
 # An administrator invites; whoever has the link chooses the password, once.
 boss = sign_in("boss", operate("add", "boss", "--administrator"))
-made = boss.send("POST", "people", {"username": "ada", "email": "ada@example.org"}, status=201)
+made = boss.send("POST", "users", {"username": "ada", "email": "ada@example.org"}, status=201)
 assert made["invitation"]["path"].startswith("/ui/#/invitation/ada/hi_")
-boss.send("POST", "people", {"username": "ada"}, status=409)
-boss.send("POST", "people", {"username": "api"}, status=409)
+boss.send("POST", "users", {"username": "ada"}, status=409)
+boss.send("POST", "users", {"username": "api"}, status=409)
 accept = {"username": "ada", "token": made["invitation"]["token"], "password": "correct horse"}
 problem = Client().send("POST", "invitations", accept | {"password": "short"}, status=400)
 assert problem["field"] == "password"
@@ -23,7 +23,7 @@ ada = Client(Client(edge=1).send("POST", "invitations", accept, status=201)["tok
 Client().send("POST", "invitations", accept, status=410)
 assert ada.send("GET", "me")["email"] == "ada@example.org"
 
-# People say how others see them, and give themselves no rights.
+# Users say how others see them, and give themselves no rights.
 profile = {"display_name": "Ada Lovelace", "administrator": True}
 assert ada.send("PATCH", "me", profile)["display_name"] == "Ada Lovelace"
 me = ada.send("GET", "me")
@@ -31,7 +31,7 @@ assert (me["display_name"], me["email"]) == ("Ada Lovelace", "ada@example.org") 
 assert ada.send("PATCH", "me", {"email": "a\x1b[2J@example.org"}, status=400)["field"] == "email"
 assert "ada  Ada Lovelace  ada@example.org" in operate("list").splitlines()
 
-boss.send("POST", "people", {"username": "bob", "password": "battery staple"}, status=201)
+boss.send("POST", "users", {"username": "bob", "password": "battery staple"}, status=201)
 bob = sign_in("bob", "battery staple", edge=2)
 
 # Changing a password ends all sessions but the new one.
@@ -93,7 +93,7 @@ assert wait("the copy is in the log", lambda: copied in {
     (entry["action"], entry["username"], entry["name"])
     for entry in ada.send("GET", "audit?drive=ada")["entries"]})
 
-# A listing shows what a person may do with each file. A refusal says what is missing.
+# A listing shows what a user may do with each file. A refusal says what is missing.
 ada.send("POST", grants, {"username": "bob", "role": "editor"}, status=201)
 listed = bob.send("GET", f"files/{inner}/children")["files"]
 assert {file["name"]: file["role"] for file in listed} == {
@@ -294,7 +294,7 @@ bob.send("DELETE", f"access-keys/{key['id']}", status=404)
 ada.send("DELETE", f"access-keys/{key['id']}", status=204)
 
 # Whoever leaves hands the drive over.
-boss.send("PATCH", "people/bob", {"quota_bytes": 5, "disabled": None}, status=204)
+boss.send("PATCH", "users/bob", {"quota_bytes": 5, "disabled": None}, status=204)
 bob.send("PUT", "content/bob/large", b"too large", status=507)
 # The page behind a link stops at the first file that finds no room.
 home = bob.send("GET", "files?path=bob")["id"]
@@ -302,10 +302,10 @@ link = bob.send("POST", f"files/{home}/links", {"role": "uploader"}, status=201)
 form = '--x\r\nContent-Disposition: form-data; name="file"; filename="large"\r\n\r\ntoo large\r\n--x--\r\n'
 answer, page = browse(link["url"], "POST", form, **{"Content-Type": "multipart/form-data; boundary=x"})
 assert answer.status == 507 and "no room" in page, page
-boss.send("PATCH", "people/boss", {"disabled": True}, status=409)
-boss.send("DELETE", "people/ada", status=400)
-boss.send("DELETE", "people/ada?heir=nobody-here", status=404)
-boss.send("DELETE", "people/ada?heir=bob", status=204)
+boss.send("PATCH", "users/boss", {"disabled": True}, status=409)
+boss.send("DELETE", "users/ada", status=400)
+boss.send("DELETE", "users/ada?heir=nobody-here", status=404)
+boss.send("DELETE", "users/ada?heir=bob", status=204)
 wait("bob gets the drive", lambda: "manager" in {
     drive["role"] for drive in bob.send("GET", "drives")["drives"] if drive["name"] == "ada"})
 assert bob.send("GET", "content/ada/secret/other.txt") == b"hidden"
@@ -321,11 +321,11 @@ bob.send("POST", f"files/{plans}/grants", {"username": "boss", "role": "viewer"}
 assert "boss" in {grant["username"] for grant in bob.send("GET", "shares/by-me")["grants"]}
 time.sleep(1.1)
 ada.send("GET", "me", status=401)
-boss.send("POST", "people", {"username": "ada"}, status=409)
+boss.send("POST", "users", {"username": "ada"}, status=409)
 assert "add --yes" in operate("remove", "bob", "--heir", "nobody", fails=True)
 operate("remove", "bob", "--heir", "nobody", "--yes")
 assert not {"ada", "bob"} & {
-    person["username"] for person in boss.send("GET", "people")["people"]}
+    user["username"] for user in boss.send("GET", "users")["users"]}
 
 # The web page.
 answer, page = browse("/")
@@ -337,4 +337,4 @@ assert answer.status == 200 and "import" not in script
 answer, _ = browse("/ui/link.css")
 assert browse("/ui/link.css", **{"If-None-Match": answer.headers["ETag"]})[0].status == 304
 assert browse("/ui/none.js")[0].status == 404
-print("people share what they want, and nothing else")
+print("users share what they want, and nothing else")

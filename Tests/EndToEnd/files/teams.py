@@ -39,9 +39,9 @@ ada, bob, eve, dan = (sign_in(name, password) for name, password in passwords.it
 # A team has a drive of its name, and may get others.
 boss.send("POST", "teams", {"name": "crew"}, status=201)
 boss.send("POST", "teams", {"name": "ada"}, status=409)
-boss.send("POST", "people", {"username": "crew"}, status=409)
-# On devices, this person's share `design` would be called `design (team)`.
-boss.send("POST", "people", {"username": "team"}, status=409)
+boss.send("POST", "users", {"username": "crew"}, status=409)
+# On devices, this user's share `design` would be called `design (team)`.
+boss.send("POST", "users", {"username": "team"}, status=409)
 assert boss.send("POST", "teams", {"name": "No!"}, status=400)["field"] == "name"
 members = "teams/crew/members"
 boss.send("PUT", f"{members}/ada", {"role": "manager"}, status=204)
@@ -127,17 +127,17 @@ def await_step():
         time.sleep(30.1 - time.time() % 30)
 
 
-assert dan.send("GET", "me/second-factor") == {"enabled": False}
-proposed = dan.send("POST", "me/second-factor", status=201)
+assert dan.send("GET", "me/two-factor") == {"enabled": False}
+proposed = dan.send("POST", "me/two-factor", status=201)
 secret = proposed["secret"]
 assert proposed["url"].startswith("otpauth://totp/") and f"secret={secret}" in proposed["url"]
 sign_in("dan", passwords["dan"])
 await_step()
 new_factor = {"secret": secret, "code": code(secret, -1)}
-assert dan.send("PUT", "me/second-factor", new_factor | {"code": "12345"}, status=400)["field"] == "code"
-recovery = dan.send("PUT", "me/second-factor", new_factor)["recovery_codes"]
+assert dan.send("PUT", "me/two-factor", new_factor | {"code": "12345"}, status=400)["field"] == "code"
+recovery = dan.send("PUT", "me/two-factor", new_factor)["recovery_codes"]
 assert len(set(recovery)) == 10
-assert dan.at(3).send("GET", "me/second-factor") == {"enabled": True}
+assert dan.at(3).send("GET", "me/two-factor") == {"enabled": True}
 for wrong in (None, "000000", code(secret, -1), code(secret, 9)):
     problem = try_code(wrong, status=401)
     assert problem["type"].endswith("/code-needed") and problem["field"] == "code", (wrong, problem)
@@ -151,15 +151,15 @@ dan.send("PUT", "me/password", change, status=401)
 dan.send("PUT", "me/password", change | {"code": recovery[1].upper()}, status=204)
 passwords["dan"] = "another password"
 dan = Client(try_code(code(secret, 1))["token"])
-dan.send("DELETE", "me/second-factor", status=204)
+dan.send("DELETE", "me/two-factor", status=204)
 dan = sign_in("dan", passwords["dan"])
-# The operator helps people who have lost everything.
-secret = dan.send("POST", "me/second-factor", status=201)["secret"]
-dan.send("PUT", "me/second-factor", {"secret": secret, "code": code(secret)})
+# The operator helps users who have lost everything.
+secret = dan.send("POST", "me/two-factor", status=201)["secret"]
+dan.send("PUT", "me/two-factor", {"secret": secret, "code": code(secret)})
 passwords["dan"] = operate("reset", "dan")
 dan = sign_in("dan", passwords["dan"])
 
-# --- Sessions that may do less than their person.
+# --- Sessions that may do less than their user.
 reader = sign_in("ada", passwords["ada"], label="screen", scope={"role": "viewer"})
 # A browser that makes a password for an app stays signed in as before.
 assert ada.send("POST", "sessions", {"username": "ada", "password": passwords["ada"], "label": "app",
@@ -177,7 +177,7 @@ assert [folder["id"] for folder in frame.send("GET", "notifications?wait=0")["fo
 for path in ("content/ada/diary", "files/ada:1", "files/ada:1/children", "files?path=ada/diary", "changes"):
     frame.send("GET", path, status=404)
 for client in (reader, camera, frame):
-    for path in ("sessions", "access-keys", "teams", "me/second-factor", "people"):
+    for path in ("sessions", "access-keys", "teams", "me/two-factor", "users"):
         client.send("GET", path, status=403)
 scopes = {session["label"]: session["scope"] for session in ada.send("GET", "sessions")["sessions"]}
 assert scopes["camera"] == {"role": "uploader", "folder": photos} and scopes["screen"] == {
@@ -236,7 +236,7 @@ time.sleep(SECOND)
 assert browse(link, 1)[0] == send_files(link, 2, [("late.pdf", b"x")])[0] == 404
 
 # A download that was cut goes on without being counted again.
-limited = ada.send("POST", f"files/{photos}/links", {"most_downloads": 2}, status=201)["path"]
+limited = ada.send("POST", f"files/{photos}/links", {"max_downloads": 2}, status=201)["path"]
 status, photo, ticket = browse(f"{limited}/a.jpg?download", 1)
 assert (status, photo) == (200, b"photo")
 assert browse(ticket, 2, Range="bytes=2-")[:2] == (206, b"oto")
@@ -246,7 +246,7 @@ assert browse(ticket, 3)[0] == 403, "a download begins again"
 assert browse(ticket, 3, Range="bytes=3-")[:2] == (206, b"to")
 assert browse(ticket.replace("a.jpg", "b.jpg"), 3)[0] == 403, "one download opens other files"
 (listed,) = ada.send("GET", f"files/{photos}/links")["links"]
-assert (listed["role"], listed["downloads"], listed["most_downloads"]) == ("viewer", 2, 2), listed
+assert (listed["role"], listed["downloads"], listed["max_downloads"]) == ("viewer", 2, 2), listed
 
 
 # --- Notifications.
@@ -400,20 +400,20 @@ def account_log(client, name):
     return [(entry["action"], entry["username"], entry["name"], *entry["changes"]) for entry in entries]
 
 
-boss.send("PATCH", "people/eve", {"administrator": True}, status=204)
-boss.send("PATCH", "people/eve", {"administrator": False, "disabled": True}, status=204)
+boss.send("PATCH", "users/eve", {"administrator": True}, status=204)
+boss.send("PATCH", "users/eve", {"administrator": False, "disabled": True}, status=204)
 wait("the log has what boss did", lambda: set(account_log(boss.at(2), "eve")) >= {
-    ("personChanged", "boss", "eve", "promoted"), ("personChanged", "boss", "eve", "demoted", "disabled"),
+    ("userChanged", "boss", "eve", "promoted"), ("userChanged", "boss", "eve", "demoted", "disabled"),
     ("signedIn", "eve", "eve")})
 assert ("signedIn", "ada", "ada") in account_log(ada, "ada")
 boss.send("GET", "audit?drive=eve", status=404)
 dan.send("GET", "audit?drive=ada&about=account", status=404)
 sign_in("boss", boss_password, scope={"role": "viewer"}).send("GET", "audit?drive=eve&about=account", status=404)
 
-# People who are removed are in no team any more.
+# Users who are removed are in no team any more.
 boss.send("PUT", f"{members}/eve", {"role": "viewer"}, status=204)
-boss.send("DELETE", "people/eve?heir=nobody", status=204)
-wait("the log of boss has the removal", lambda: ("personRemoved", "boss", "eve") in account_log(boss, "boss"))
+boss.send("DELETE", "users/eve?heir=nobody", status=204)
+wait("the log of boss has the removal", lambda: ("userRemoved", "boss", "eve") in account_log(boss, "boss"))
 assert [member["username"] for member in boss.send("GET", "teams/crew")["members"]] == ["ada"]
 
 # A team that is removed leaves its drives to somebody.

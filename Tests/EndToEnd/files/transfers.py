@@ -295,7 +295,7 @@ shared = announce(ada, small, path="crew/moved/more")
 assert [known["id"] for known in ada.send("GET", "uploads")["uploads"]] == [shared["id"]]
 ada.send("DELETE", f"uploads/{shared['id']}", status=204)
 
-# Two people send files to a folder, and two read a large one. Then one of them loses the right.
+# Two users send files to a folder, and two read a large one. Then one of them loses the right.
 carol, bob = (sign_in(name, operate("add", name)) for name in ("carol", "bob"))
 common = ada.send("POST", "folders", {"path": "ada/common"}, status=201)["id"]
 large = os.urandom(16 * CHUNK)

@@ -1,4 +1,4 @@
-"""What people do with boto3, unchanged, against the edges that the environment names.
+"""What users do with boto3, unchanged, against the edges that the environment names.
 
 usage: stock_client.py DIRECTORY      for files of its own
 """

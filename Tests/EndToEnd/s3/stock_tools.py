@@ -1,4 +1,4 @@
-"""What people do with aws-cli, rclone, restic and s3cmd, unchanged, over both of an edge's listeners.
+"""What users do with aws-cli, rclone, restic and s3cmd, unchanged, over both of an edge's listeners.
 
 usage: stock_tools.py DIRECTORY TOOL      DIRECTORY is for files of its own; TOOL: aws, rclone, restic or s3cmd
 """

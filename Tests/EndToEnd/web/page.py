@@ -1,5 +1,5 @@
 """The web page in a headless browser: somebody drops a folder, renames a file, looks at a picture, deletes
-and takes it back, while a second browser at another edge sees it happen. Then they share the folder, with a person who
+and takes it back, while a second browser at another edge sees it happen. Then they share the folder, with a user who
 was invited a moment ago, with a team, and by links. In the end they sign in with a second factor.
 
 usage: page.py HOLDFAST CLUSTER_DIRECTORY [URL [OTHER_URL]]     of the page; by default at the first two edges
@@ -220,7 +220,7 @@ def invite(browser, boss, name):
 
 
 def share(ada, bob, directory, files):
-    """One person gives another a role on a folder, and takes it away."""
+    """One user gives another a role on a folder, and takes it away."""
     bob.link("Account").click()
     bob.press("Edit profile")
     bob.page.get_by_label("Name").fill("🦊 Bob Hopper")
@@ -433,7 +433,7 @@ def link(browser, ada):
     expect(visitor.page.get_by_label("Password")).to_be_visible()
 
     eve = Visitor(
-        browser, ada.create_link("for eve", password="open sesame", most_downloads=1), has_phone=True)
+        browser, ada.create_link("for eve", password="open sesame", max_downloads=1), has_phone=True)
     eve.expect_usable_by_all()
     refusal = eve.page.get_by_text("The password is wrong")
     for password, answer in (("wrong", refusal), ("open sesame", eve.link("The plan.txt"))):
@@ -478,17 +478,17 @@ def link(browser, ada):
 
 
 # Names are given out once, and the script may run again at the same cluster.
-person = f"visitor-{os.getpid()}"
-first_password = operate("add", person)
+user = f"visitor-{os.getpid()}"
+first_password = operate("add", user)
 with browser_beside({**FILES, ANSWER: b"yes"}) as (chromium, home):
-    ada = play(chromium, person, first_password, home)
-    use_two_tabs(chromium, person, first_password)
+    ada = play(chromium, user, first_password, home)
+    use_two_tabs(chromium, user, first_password)
 
     boss = Visitor(chromium, urls[1])
     boss.sign_in(f"boss-{os.getpid()}", operate("add", f"boss-{os.getpid()}", "--administrator"))
     look_at_cluster(boss)
     bob = invite(chromium, boss, f"guest-{os.getpid()}")
-    share(ada, bob, home, sign_in(person, first_password))
+    share(ada, bob, home, sign_in(user, first_password))
     make_team(boss, ada, bob)
     collect(chromium, ada, home)
     link(chromium, ada)
@@ -496,4 +496,4 @@ with browser_beside({**FILES, ANSWER: b"yes"}) as (chromium, home):
     for visitor in (boss, bob, ada):
         assert not visitor.errors, (visitor.name, visitor.errors)
 
-print("the page does what people expect")
+print("the page does what users expect")

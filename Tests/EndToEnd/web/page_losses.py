@@ -26,7 +26,7 @@ def lose_half(ada, files, device):
     folder.mkdir()
     for number in range(60):
         (folder / f"{number}").write_text("x")
-    # The client asks the person before it deletes everything.
+    # The client asks the user before it deletes everything.
     (device.folder / "note").write_text("x")
     assert device.sync(), device.said()[-3_000:]
     expect(ada.link("sixty")).to_be_visible()

@@ -185,7 +185,7 @@ def outlive_silence(browser, name, password):
 
 
 def outlive_session(browser, url, name, password, directory):
-    """A session ends in the middle of an upload, which goes on when the same person signs in again. Then the tab is
+    """A session ends in the middle of an upload, which goes on when the same user signs in again. Then the tab is
     closed. The next one says what is missing, and sends the rest of the folder."""
     os.mkdir(f"{directory}/late")
     for number in range(40):

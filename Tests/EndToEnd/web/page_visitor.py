@@ -88,18 +88,18 @@ class Visitor:
 
     def share(self, name, role):
         """In the dialog that is open."""
-        self.page.get_by_label("Person or team").fill(name)
+        self.page.get_by_label("User or team").fill(name)
         self.page.get_by_role("combobox", name="Role", exact=True).select_option(role)
         self.page.get_by_role("dialog").get_by_role("button", name="Share", exact=True).click()
 
-    def create_link(self, label, use="viewer", password="", most_downloads=None):
+    def create_link(self, label, use="viewer", password="", max_downloads=None):
         """In the dialog that is open. Returns the address."""
         self.press("Create a link")
         self.page.get_by_label("Label").fill(label)
         self.page.get_by_label("Visitors").select_option(use)
         self.page.get_by_label("Password").fill(password)
-        if most_downloads:
-            self.page.get_by_label("Most downloads").fill(str(most_downloads))
+        if max_downloads:
+            self.page.get_by_label("Most downloads").fill(str(max_downloads))
         expect(self.page.get_by_role("dialog")).not_to_contain_text("undefined")
         self.press("Create")
         address = self.page.get_by_role("textbox", name="Address of the link").input_value()

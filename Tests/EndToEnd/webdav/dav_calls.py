@@ -171,7 +171,7 @@ def call(method, path, body=None, status=200, **more):
 
 
 def shares():
-    """Sync clients share with people and by links."""
+    """Sync clients share with users and by links."""
     base = SHARES
     send("MKCOL", f"{TREE}dora/given", status=201)
     send("PUT", f"{TREE}dora/given/a.txt", b"given", 201)
@@ -273,7 +273,7 @@ def sums():
 
 
 def old_address():
-    """Older clients ask for the files of the person who has signed in."""
+    """Older clients ask for the files of the user who has signed in."""
     root = call("GET", "cloud/capabilities")["capabilities"]["core"]["webdav-root"]
     old, new = (properties(top, ["oc:id"], "1") for top in (f"/{root}/", f"{TREE}dora/"))
     assert list(old.values()) == list(new.values()) and len(old) > 1

@@ -1,4 +1,4 @@
-"""WebDAV requests and sync clients of people, for the scripts of this folder."""
+"""WebDAV requests and sync clients of users, for the scripts of this folder."""
 
 import base64
 import hashlib
@@ -21,7 +21,7 @@ TREE = "/remote.php/dav/files/"
 
 
 def api(name):
-    """The person as a client of the files API."""
+    """The user as a client of the files API."""
     return sign_in(name, passwords[name])
 
 

@@ -27,7 +27,7 @@ def places():
     send("PUT", f"{top}/doc", b"2", 204, If=f"({token})")
     send("UNLOCK", f"{top}/doc", status=204, Lock_Token=token)
 
-    # A lock on a folder holds for people who see only a part of it.
+    # A lock on a folder holds for users who see only a part of it.
     files = api("dora")
     shared = files.send("GET", "files?path=dora/locked/shared")["id"]
     files.send("POST", f"files/{shared}/grants", {"username": "carl", "role": "editor"}, status=201)
@@ -49,8 +49,8 @@ def places():
     send("DELETE", top, status=204)
 
 
-def other_people():
-    """A lock names no folder to people who can't see it, and the owner can end it."""
+def other_users():
+    """A lock names no folder to users who can't see it, and the owner can end it."""
     top = "/dav/dora/secret/open"
     files = api("dora")
     shared = files.send("POST", "folders", {"path": "dora/secret/open", "parents": True}, status=201)["id"]
@@ -92,5 +92,5 @@ def late_writes():
 
 def check():
     places()
-    other_people()
+    other_users()
     late_writes()

@@ -24,7 +24,7 @@ def requests():
     send("MOVE", other, status=404, Destination=f"{url}/dav/dora/x")
     send("MKCOL", "/dav/dora/letters", status=409)
     send("MKCOL", f"{TREE}/letters", status=423, User_Agent="Mozilla/5.0 (Linux) mirall/3.7.3")
-    # To people with Windows or a Mac they are one name.
+    # To users with Windows or a Mac they are one name.
     finder = "WebDAVFS/3.0.0 (03008000) Darwin/23.0.0"
     assert send("GET", other, status=200, User_Agent=finder)[1] == b"only copy"
     send("DELETE", other, status=204, User_Agent=finder)
@@ -71,7 +71,7 @@ def folders():
     one, two = work / "letters one", work / "letters two"
     for place in (one, two):
         place.mkdir()
-    # If all files seem to be gone, the client asks the person.
+    # If all files seem to be gone, the client asks the user.
     (one / "letter").write_text("stays")
     (one / "Photos").mkdir()
     for number in range(3):

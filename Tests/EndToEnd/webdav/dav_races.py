@@ -22,14 +22,14 @@ class Race:
         self.name, self.mount = (f"{name}/top", f"top ({name})/") if is_shared else (name, "")
         for path in "letter", "other", "stays":
             self.put(f"plans/a/b/{path}")
-        person, token = name, self.owner.token
+        user, token = name, self.owner.token
         if is_shared:
-            person = f"{name}-guest"
-            token = sign_in(person, operate("add", person)).token
+            user = f"{name}-guest"
+            token = sign_in(user, operate("add", user)).token
             top = self.owner.send("GET", f"files?path={self.name}")["id"]
-            self.owner.send("POST", f"files/{top}/grants", {"username": person, "role": "editor"}, status=201)
+            self.owner.send("POST", f"files/{top}/grants", {"username": user, "role": "editor"}, status=201)
         self.line = WeakLine(edges[0], limit_bytes=1 << 30)
-        self.device = client(work, name, person, token, f"http://{self.line.address}")
+        self.device = client(work, name, user, token, f"http://{self.line.address}")
         self.device.folder /= self.mount
         wait("the device has the folder", lambda: self.device.sync() and self.device.paths())
 
@@ -56,7 +56,7 @@ class Race:
     def before(self, method, path, action):
         """Holds back a request of the client until an action is done."""
         path = urllib.parse.quote(self.mount + path, safe="/()")
-        self.line.before(f"{method} /remote.php/dav/files/{self.device.person}/{path} ".encode(), action)
+        self.line.before(f"{method} /remote.php/dav/files/{self.device.user}/{path} ".encode(), action)
 
     def delete(self, path, meanwhile=lambda: None):
         """Deletes something on the device. Something happens while the client's request is on its way."""
@@ -117,7 +117,7 @@ def new_files_stay(race):
 
 
 def moved_folder_stays(race):
-    """The device has these files, but the person has deleted a folder without them."""
+    """The device has these files, but the user has deleted a folder without them."""
     race.fill("plans/2")
     race.fill("plans/moved")
     race.owner.send("PATCH", race.file("plans/moved/a"), {"parent_id": race.file("plans/2/a/b").removeprefix("files/")})
@@ -176,7 +176,7 @@ def refused_move(race):
     race.put("plans/9/new")
     (race.device.folder / "plans/9").rename(race.device.folder / "plans/TAKEN")
     race.device.sync()
-    # The client for ownCloud leaves that to the person.
+    # The client for ownCloud leaves that to the user.
     if (race.device.folder / "plans/TAKEN").exists():
         (race.device.folder / "plans/TAKEN").rename(race.device.folder / "plans/9")
     assert race.device.sync()
@@ -184,7 +184,7 @@ def refused_move(race):
 
 
 def refused_folder(race):
-    """Somebody replaces a folder by one in other letters, while the device has new things in the old one. The person renames
+    """Somebody replaces a folder by one in other letters, while the device has new things in the old one. The user renames
     theirs, as the refusal says. The runs before that change nothing in the drive, so they wake no other device."""
     race.fill("plans/11/deep")
     race.fill("plans/11/other")

@@ -1,4 +1,4 @@
-"""What others share with a person, and the drives of their teams, as sync clients see them."""
+"""What others share with a user, and the drives of their teams, as sync clients see them."""
 
 import json
 import os
@@ -80,7 +80,7 @@ def requests():
     assert carl.send("GET", "content/carl/x/Plans/large") == data
     send("PUT", f"{folder}/0", b"x", 404)
 
-    # A person renames a share for themselves alone.
+    # A user renames a share for themselves alone.
     send("MOVE", place, status=403, Destination=own + "inside")
     send("MOVE", place, status=403, Destination=top + "Work")
     name = urllib.parse.quote("Work (carl)")
@@ -94,7 +94,7 @@ def requests():
     assert carl.send("GET", f"files/{plans}")["name"] == "Plans"
     send("GET", renamed + "/a/b.txt", status=200)
 
-    # With the same name in other letters a program means a folder of the person's own.
+    # With the same name in other letters a program means a folder of the user's own.
     for method, path, status in (("MKCOL", "", 409), ("PUT", "/private", 409), ("GET", "/a/b.txt", 404),
                                  ("DELETE", "/a", 409)):
         send(method, twin + path, status=status)
@@ -160,7 +160,7 @@ def collecting():
 
 
 def clients():
-    """A folder that is shared is the same for two people, until the right ends."""
+    """A folder that is shared is the same for two users, until the right ends."""
     carl = api("carl")
     mine, theirs = work / "dora shares", work / "carl shares"
     for folder, user in ((mine, "dora"), (theirs, "carl")):

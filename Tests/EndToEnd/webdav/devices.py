@@ -1,4 +1,4 @@
-"""People edit their files on several devices, which sync clients keep equal, while others write by other doors.
+"""Users edit their files on several devices, which sync clients keep equal, while others write by other doors.
 No text gets lost that somebody has written and nobody deleted.
 
 usage: devices.py HOLDFAST CLUSTER_DIRECTORY [--rounds N] [--seed S] [--kill] [--keep]
@@ -51,7 +51,7 @@ EDITS = {"create": 6, "change": 6, "rename": 3, "move": 3, "delete": 3, "change_
 EDITS = {verb: weight for verb, weight in EDITS.items() if verb not in options.without.split(",")}
 run = os.urandom(3).hex()
 dora_name, carl_name = f"dora-{run}", f"carl-{run}"
-SHARED = f"Shared ({dora_name})"  # A name that both people can give it.
+SHARED = f"Shared ({dora_name})"  # A name that both users can give it.
 ANCHOR = "anchor"  # Nobody edits it. Clients ask before they delete everything.
 
 
@@ -204,7 +204,7 @@ class Editor:
         return len(twins)
 
     def resolve_conflicts(self, chance):
-        """Gives some of the client's conflict copies names of their own, so that people edit them again."""
+        """Gives some of the client's conflict copies names of their own, so that users edit them again."""
         for path in self.device.paths():
             if CONFLICT in path and chance.random() < 0.7 and (self.device.folder / path).is_file():
                 Editor.clock += 1
@@ -302,7 +302,7 @@ def compare(device, there):
 
 
 def shared_part(there):
-    """What the third person sees of the drive."""
+    """What the third user sees of the drive."""
     shared = {path: content for path, content in there.items() if (path + "/").startswith(SHARED + "/")}
     return {ANCHOR: b"", **shared}
 
@@ -312,7 +312,7 @@ def remind(there):
     renamed before. It looks again when something changes beside the file. Returns how many files it had forgotten."""
     forgotten = set()
     for device in devices:
-        expected = there if device.person == dora_name else shared_part(there)
+        expected = there if device.user == dora_name else shared_part(there)
         forgotten |= {path for path in expected.keys() - device.contents().keys()
                       if not expected[path] or expected[path] in texts.ended}
     for folder in {os.path.dirname(path) for path in forgotten}:
@@ -385,12 +385,12 @@ def run_round(number):
         settle()
         there = tree()
     for device in devices:
-        compare(device, there if device.person == dora_name else shared_part(there))
+        compare(device, there if device.user == dora_name else shared_part(there))
     return len(there), forgotten
 
 
 def rename_share():
-    """The third person calls the share as its owner does. Returns False while it isn't there."""
+    """The third user calls the share as its owner does. Returns False while it isn't there."""
     door = Door("WebDAV", f"/remote.php/dav/files/{carl_name}/", 2, carl.token)
     status, _, _ = door.send("MOVE", f"{SHARED} ({dora_name})", Destination=door.prefix + urllib.parse.quote(SHARED))
     return status == 201
@@ -428,7 +428,7 @@ devices = [Device(work, "one", dora_name, dora.token, f"http://{edges[0]}"),
 editors = [Editor(device) for device in devices[:2]] + [Editor(devices[2], SHARED)]
 doors = [Door("S3", f"/{dora_name}/", 3, dora.token), Door("v1", f"/v1/content/{dora_name}/", 4, dora.token),
          Door("WebDAV", f"/dav/{dora_name}/", 0, dora.token)]
-wait("the folder is in the other person's tree", rename_share)
+wait("the folder is in the other user's tree", rename_share)
 settle()
 try:
     for number in range(options.rounds):

@@ -81,7 +81,7 @@ iphone = Phone("Mozilla/5.0 (iOS) Nextcloud-iOS/35.2.1", OCS_APIRequest="true", 
 
 
 def add_account(phone):
-    """A person signs in, and the app looks whether the server and the token are good."""
+    """A user signs in, and the app looks whether the server and the token are good."""
     _, content = phone.send("GET", "/status.php", status=200)
     state = json.loads(content)
     assert state["installed"] and not state["maintenance"] and "owncloud" not in state["productname"].lower()
@@ -104,10 +104,10 @@ def add_account(phone):
     assert result["server"] == url and result["loginName"] == "dora"
     phone.token = result["appPassword"]
 
-    person = phone.ask("/ocs/v2.php/cloud/user")
-    assert person["id"] == "dora" and person["display-name"] and person["enabled"]
+    user = phone.ask("/ocs/v2.php/cloud/user")
+    assert user["id"] == "dora" and user["display-name"] and user["enabled"]
     # 0 would mean that the app doesn't know.
-    assert person["quota"]["quota"] != 0 and person["quota"]["used"] >= 0
+    assert user["quota"]["quota"] != 0 and user["quota"]["used"] >= 0
     phone.send("HEAD", HOME + "/", status=200)
 
     stated = phone.ask("/ocs/v2.php/cloud/capabilities")
@@ -316,7 +316,7 @@ def read_shares(content):
 
 
 def share():
-    """Links with a password and an end, and shares with a person."""
+    """Links with a password and an end, and shares with a user."""
     android.send("MKCOL", f"{HOME}/lent", status=201)
     lent, form = f"{SHARES}/shares?path=%2Flent%2F&reshares=true&subfiles=false", "application/x-www-form-urlencoded"
     assert read_shares(android.send("GET", lent, status=200)[1]) == []

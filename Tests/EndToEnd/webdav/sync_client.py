@@ -1,4 +1,4 @@
-"""A folder that a sync client keeps equal to a person's files."""
+"""A folder that a sync client keeps equal to a user's files."""
 
 import contextlib
 import os
@@ -23,8 +23,8 @@ def folded(path):
 class Device:
     PROGRAM = ["nextcloudcmd", "--path", "/"]
 
-    def __init__(self, work, name, person, secret, url, **settings):
-        self.name, self.person, self.secret, self.url, self.settings = name, person, secret, url, settings
+    def __init__(self, work, name, user, secret, url, **settings):
+        self.name, self.user, self.secret, self.url, self.settings = name, user, secret, url, settings
         # The client syncs the top. A test may look only at a folder below it.
         self.folder = self.top = work / name
         self.folder.mkdir()
@@ -39,11 +39,11 @@ class Device:
         with open(self.log, "ab") as log:
             self.start_of_run = log.tell()
             return subprocess.Popen(
-                [*self.PROGRAM, "--non-interactive", "-u", self.person, "-p", self.secret, str(self.top), self.url],
+                [*self.PROGRAM, "--non-interactive", "-u", self.user, "-p", self.secret, str(self.top), self.url],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=variables)
 
     def log_edit(self, edit):
-        """Writes what the person does between the lines of the client's log."""
+        """Writes what the user does between the lines of the client's log."""
         with open(self.log, "a") as log:
             print("edit:", edit, file=log)
 

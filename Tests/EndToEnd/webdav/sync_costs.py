@@ -111,10 +111,10 @@ def bulk_calls():
     only under a newer name, since it can't send an empty file in this way."""
     line = WeakLine(edges[0], limit_bytes=1 << 40)
     line.replacements[b"mirall/3."] = b"mirall/9."
-    person = name + "-bulk"
-    token = sign_in(person, operate("add", person)).token
-    sender = Device(work, "sender", person, token, f"http://{line.address}")
-    receiver = Device(work, "receiver", person, token, f"http://{edges[1]}")
+    user = name + "-bulk"
+    token = sign_in(user, operate("add", user)).token
+    sender = Device(work, "sender", user, token, f"http://{line.address}")
+    receiver = Device(work, "receiver", user, token, f"http://{edges[1]}")
     (sender.folder / "many").mkdir()
     files = [sender.folder / "many" / f"ä {number}" for number in range(options.files)]
     for date in 1_600_000_000, 1_700_000_000:

@@ -1,4 +1,4 @@
-"""Drives by WebDAV: with plain requests, and with the programs that people have.
+"""Drives by WebDAV: with plain requests, and with the programs that users have.
 
 usage: webdav.py HOLDFAST CLUSTER_DIRECTORY
 """
@@ -90,7 +90,7 @@ def succeed(method, path, body=None, at=0):
 
 
 def sign_in_by_browser():
-    """A program begins, and a person finishes in a browser that uses another edge."""
+    """A program begins, and a user finishes in a browser that uses another edge."""
     _, content = send("POST", "/index.php/login/v2", b"", 200, user=None, User_Agent="A <program>")
     begun = json.loads(content)
     page = begun["login"].removeprefix(url)
@@ -239,7 +239,7 @@ def nextcloudcmd():
 
 
 def owncloudcmd():
-    """The client for ownCloud keeps two folders of a person equal, and sends only what has changed."""
+    """The client for ownCloud keeps two folders of a user equal, and sends only what has changed."""
     name = "olga-" + os.urandom(3).hex()
     secret = sign_in(name, operate("add", name)).token
     one, two = (OwnCloudDevice(work, f"owncloud {number}", name, secret, url) for number in (1, 2))

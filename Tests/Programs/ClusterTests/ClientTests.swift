@@ -1,3 +1,4 @@
+import Checkout
 import ChaosKit
 import FileClient
 import Foundation
@@ -7,248 +8,7 @@ import IORuntime
 import Primitives
 import Testing
 
-/// The checkout that the tests were built from.
-private let root = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .deletingLastPathComponent().deletingLastPathComponent().path
-private let python = root + "/.build/python/bin/python"
-private let awsProgram = root + "/.build/python/bin/aws"
-private let schemaProgram = root + "/.build/python/bin/schemathesis"
-private let browserProgram = root + "/.build/python/bin/playwright"
-let clients = root + "/Tests/ClusterTests/Clients"
-private let toolScript = clients + "/stock_tools.py"
-
 extension ClusterTests {
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: python),
-            "SKIPPED: NO STOCK S3 CLIENT: ops/python-environment could not install boto3"))
-    func `the stock S3 client finds everything as it is at home`() async throws {
-        try await withCluster { fixture in
-            let script = clients + "/stock_client.py"
-            let said = try await fixture.run(python, [script, fixture.directory])
-            #expect(said == "everything is as the client expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: python),
-            "SKIPPED: NO STOCK S3 CLIENT: ops/python-environment could not install boto3"))
-    func `what other stores got wrong is as clients expect it`() async throws {
-        try await withCluster { fixture in
-            let said = try await fixture.run(python, [clients + "/stock_corners.py"])
-            #expect(said == "every corner is as clients expect it\n")
-        }
-    }
-
-    @Test func `people sign in, and their files are there`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                "/usr/bin/env", ["python3", clients + "/drives.py", plan.program, plan.directory])
-            #expect(said == "people have their files\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: schemaProgram),
-            "SKIPPED: NO SCHEMATHESIS: ops/python-environment could not install it"))
-    func `the files API is what its description says`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                "/usr/bin/env",
-                [
-                    "python3", clients + "/drawn_requests.py", plan.program, plan.directory,
-                    root + "/ops/openapi.yaml", schemaProgram,
-                ])
-            #expect(said == "every drawn request is answered as described\n")
-        }
-    }
-
-    @Test func `people share files with each other and by links`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                "/usr/bin/env", ["python3", clients + "/sharing.py", plan.program, plan.directory])
-            #expect(said == "people share what they want, and nothing else\n")
-        }
-    }
-
-    @Test func `large files, folders and copies survive the death of an edge`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let script = clients + "/transfers.py"
-            let said = try await fixture.run(
-                "/usr/bin/env", ["python3", script, plan.program, plan.directory])
-            #expect(said == "everything arrives, whatever happens on the way\n")
-        }
-    }
-
-    @Test func `teams have drives, and edges know at once what has changed`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                "/usr/bin/env", ["python3", clients + "/teams.py", plan.program, plan.directory])
-            #expect(said == "teams have what is theirs, and everybody is told at once\n")
-        }
-    }
-
-    @Test func `textbook programs work as they are written`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let script = clients + "/reference_calls.py"
-            let said = try await fixture.run(
-                "/usr/bin/env", ["python3", script, plan.program, plan.directory])
-            #expect(said == "every call works as it is written\n")
-        }
-    }
-
-    @Test func `everybody may do with a drive what one table says`() async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                "/usr/bin/env",
-                [
-                    "python3", clients + "/roles.py", plan.program, plan.directory,
-                    root + "/ops/openapi.yaml",
-                ])
-            #expect(said == "everybody may do what the table says\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: python),
-            "SKIPPED: NO STOCK S3 CLIENT: ops/python-environment could not install boto3"))
-    func `the stock S3 client finds older versions as it is used to`() async throws {
-        try await withCluster { fixture in
-            let script = clients + "/stock_versions.py"
-            let said = try await fixture.run(python, [script])
-            #expect(said == "every version is where the client expects it\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: python),
-            "SKIPPED: NO STOCK S3 CLIENT: ops/python-environment could not install boto3"))
-    func `a stock signer for CloudFront opens what its key may, and nothing else`() async throws {
-        try await withCluster { fixture in
-            let script = clients + "/signed_links.py"
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                python, [script, fixture.directory, plan.program, plan.directory])
-            #expect(said == "stock signers open what they may\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: awsProgram),
-            "SKIPPED: NO AWS-CLI: ops/python-environment could not install it"))
-    func `aws-cli moves folders and large files over both listeners`() async throws {
-        try await withCluster { fixture in
-            let said = try await fixture.run(python, [toolScript, fixture.directory, "aws"])
-            #expect(said == "aws finds everything as it expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: "/usr/bin/rclone"),
-            "SKIPPED: NO RCLONE: ops/packages test could not install it"))
-    func `rclone moves folders and large files over both listeners`() async throws {
-        try await withCluster { fixture in
-            let said = try await fixture.run("python3", [toolScript, fixture.directory, "rclone"])
-            #expect(said == "rclone finds everything as it expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: "/usr/bin/restic"),
-            "SKIPPED: NO RESTIC: ops/packages test could not install it"))
-    func `restic backs up, checks, forgets and restores over both listeners`() async throws {
-        try await withCluster { fixture in
-            let said = try await fixture.run("python3", [toolScript, fixture.directory, "restic"])
-            #expect(said == "restic finds everything as it expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: "/usr/bin/s3cmd"),
-            "SKIPPED: NO S3CMD: ops/packages test could not install it"))
-    func `s3cmd moves folders and large files over both listeners`() async throws {
-        try await withCluster { fixture in
-            let said = try await fixture.run("python3", [toolScript, fixture.directory, "s3cmd"])
-            #expect(said == "s3cmd finds everything as it expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: "/usr/bin/chromium"),
-            "SKIPPED: NO BROWSER: ops/packages test could not install chromium"),
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: python),
-            "SKIPPED: NO STOCK S3 CLIENT: ops/python-environment could not install boto3"))
-    func `a browser moves files for a page of another origin, and opens a link`() async throws {
-        try await withCluster { fixture in
-            let script = clients + "/browser.py"
-            let said = try await fixture.run(
-                python, [script, fixture.directory, fixture.cluster.plan.program])
-            #expect(said == "the browser finds everything as it expects\n")
-        }
-    }
-
-    @Test(
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: "/usr/bin/chromium"),
-            "SKIPPED: NO BROWSER: ops/packages test could not install chromium"),
-        .enabled(
-            if: FileManager.default.isExecutableFile(atPath: browserProgram),
-            "SKIPPED: NO PLAYWRIGHT: ops/python-environment could not install it"),
-        .enabled(
-            if: ["rclone", "nextcloudcmd"].allSatisfy {
-                FileManager.default.isExecutableFile(atPath: "/usr/bin/\($0)")
-            },
-            "SKIPPED: NO WEBDAV CLIENTS: ops/packages test could not install them"),
-        arguments: [
-            ("page.py", "the page does what people expect"),
-            ("page_troubles.py", "the page loses nothing when things go wrong"),
-        ])
-    func `people use the web page as they expect`(script: String, verdict: String) async throws {
-        try await withCluster { fixture in
-            let plan = fixture.cluster.plan
-            let said = try await fixture.run(
-                python, [clients + "/" + script, plan.program, plan.directory])
-            #expect(said == verdict + "\n")
-        }
-    }
-
-    @Test func `an edge stands what strangers do to its listeners`() async throws {
-        try await withCluster { fixture in
-            let script = clients + "/attack.py"
-            let said = try await fixture.run(
-                "python3", [script, fixture.cluster.plan.directory])
-            #expect(said == "the edge has stood it\n")
-        }
-    }
-
-    @Test func `an HTTPS listener resumes sessions and takes over a renewed certificate`()
-        async throws
-    {
-        try await withCluster { fixture in
-            let script = clients + "/secure_listener.py"
-            let said = try await fixture.run(
-                "python3", [script, fixture.cluster.plan.directory])
-            #expect(said == "the listener is as it should be\n")
-        }
-    }
-
     @Test func `a link opens one object through every edge, and nothing else`() async throws {
         try await withCluster { fixture in
             let content = SeededContent(seed: 2, sizeBytes: 300_000).bytes
@@ -290,10 +50,10 @@ extension ClusterTests {
     private static func expectRanges(
         of target: String, _ content: [UInt8], _ fixture: ClusterFixture
     ) async throws {
-        var fields = FieldBlock()
-        try fields.add("Range", "bytes=250000-250009,65530-65549,0-4,2-9")
+        var headers = HeaderBlock()
+        try headers.add("Range", "bytes=250000-250009,65530-65549,0-4,2-9")
         let edge = fixture.cluster.variables.edges[0]
-        let answer = try await fixture.fetch(target, from: edge, fields)
+        let answer = try await fixture.fetch(target, from: edge, headers)
         #expect(answer.status == .partialContent)
         var expected: [UInt8] = []
         for range in [0..<10, 65_530..<65_550, 250_000..<250_010] {
@@ -309,14 +69,14 @@ extension ClusterTests {
         let whole = try await fixture.fetch(target, from: edge)
         let head = try await fixture.fetch(target, from: edge, method: .head)
         #expect(head.status == whole.status && head.body.isEmpty)
-        #expect(Self.lasting(head.fields) == Self.lasting(whole.fields))
+        #expect(Self.lasting(head.headers) == Self.lasting(whole.headers))
     }
 
     /// The fields that do not differ from one answer to the next.
-    private static func lasting(_ fields: Fields) -> [String] {
-        (0..<fields.count).map {
-            String(decoding: fields.name(at: $0), as: UTF8.self) + ": "
-                + String(decoding: fields.value(at: $0), as: UTF8.self)
+    private static func lasting(_ headers: Headers) -> [String] {
+        (0..<headers.count).map {
+            String(decoding: headers.name(at: $0), as: UTF8.self) + ": "
+                + String(decoding: headers.value(at: $0), as: UTF8.self)
         }.filter { line in
             !["date:", "x-amz-request-id:", "cache-control:"].contains { line.hasPrefix($0) }
         }
@@ -351,7 +111,7 @@ extension ClusterTests {
                     try await haveSameBytes(
                         item.path, target + "/" + item.name, fixture.environment))
             }
-            await #expect(throws: TestFault.self) {
+            await #expect(throws: TestError.self) {
                 _ = try await fixture.holdfast(["get", "--quiet", "folders/nothing-here", target])
             }
 
@@ -383,7 +143,7 @@ extension ClusterTests {
                     "env",
                     [
                         "HOLDFAST_PROGRAM=\(fixture.cluster.plan.program)",
-                        "\(root)/cluster/\(name)", "--dir", directory,
+                        "\(Checkout.root)/cluster/\(name)", "--dir", directory,
                     ] + words)
             }
             do {
@@ -392,7 +152,7 @@ extension ClusterTests {
                 #expect(up.contains("by a signed link: equal"))
                 #expect(try await script("status").contains("node 3  ready"))
                 #expect(try await script("kill", "2").contains("sent KILL to node 2"))
-                await #expect(throws: TestFault.self) { try await script("status") }
+                await #expect(throws: TestError.self) { try await script("status") }
                 #expect(try await script("start", "2").contains("node 2 is ready"))
                 #expect(try await script("up", "--no-demo").contains("nodes 1 2 3 are ready"))
                 #expect(try await script("down", "--wipe").contains("all nodes have ended"))
@@ -416,15 +176,15 @@ extension ClusterTests {
 extension ClusterFixture {
     /// What anybody gets who asks an edge for a target, without a key.
     func fetch(
-        _ target: String, from edge: EdgeAddress, _ fields: FieldBlock = FieldBlock(),
+        _ target: String, from edge: EdgeAddress, _ headers: HeaderBlock = HeaderBlock(),
         method: HTTPSyntax.Method = .get
-    ) async throws -> (status: Status, fields: Fields, body: [UInt8]) {
+    ) async throws -> (status: Status, headers: Headers, body: [UInt8]) {
         let client = HTTPClient(self.environment, loop: self.cluster.loop)
         defer { client.closeUnused() }
-        let request = try OutgoingRequest(method, target: target, host: edge.host, fields: fields)
+        let request = try OutgoingRequest(method, target: target, host: edge.host, headers: headers)
         let response = try await client.send(
             request, to: edge.endpoint, deadline: self.cluster.loop.now + .seconds(60))
         let head = response.head
-        return (head.status, head.fields, try await response.collect(limit: 1 << 20))
+        return (head.status, head.headers, try await response.collect(limit: 1 << 20))
     }
 }

@@ -14,7 +14,7 @@ struct ClusterFixture: Sendable {
 
     var client: FileClient { self.cluster.client() }
 
-    /// Runs the program as a person would, with the cluster's variables; the standard output.
+    /// Runs the program as a user would, with the cluster's variables; the standard output.
     func holdfast(_ arguments: [String]) async throws -> String {
         try await self.run(self.cluster.plan.program, arguments)
     }
@@ -29,18 +29,18 @@ struct ClusterFixture: Sendable {
                 output: .captured(limitBytes: 1 << 20), errors: .captured(limitBytes: 1 << 20)))
         guard let status = await process.exitStatus(by: self.environment.now + .seconds(240)) else {
             process.send(.kill)
-            throw TestFault("\(program) \(arguments) does not end")
+            throw TestError("\(program) \(arguments) does not end")
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         let output = String(decoding: await process.capturedOutput(), as: UTF8.self)
         guard status == .exited(0) else {
-            throw TestFault("\(program) \(arguments): \(status): \(errors)\n\(output)")
+            throw TestError("\(program) \(arguments): \(status): \(errors)\n\(output)")
         }
         return output
     }
 }
 
-struct TestFault: Error, CustomStringConvertible {
+struct TestError: Error, CustomStringConvertible {
     let description: String
     init(_ description: String) { self.description = description }
 }

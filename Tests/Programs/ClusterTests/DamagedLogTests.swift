@@ -6,7 +6,7 @@ import Primitives
 import Testing
 
 extension ClusterTests {
-    /// What `ops/design/failure.md` says about damaged logs, with the files of real stores: a bad
+    /// What `Sources/Design/failure.md` says about damaged logs, with the files of real stores: a bad
     /// block of a table is made good by the leader; a log file with a bad middle is not opened; one
     /// that is cut goes back in time, which somebody else has to notice. Three of five nodes at the
     /// end, the one that recovered among them, have all that was acknowledged.
@@ -42,8 +42,8 @@ extension ClusterTests {
 /// Damages the Raft logs of nodes that do not run.
 private struct LogDamage: Sendable {
     private static let batch = 32
-    private static let mostTries = 10
-    private static let patience: Duration = .seconds(90)
+    private static let maxTries = 10
+    private static let timeout: Duration = .seconds(90)
 
     private let cluster: ProcessCluster
     /// Their names stand in the log as they are.
@@ -71,18 +71,18 @@ private struct LogDamage: Sendable {
     private func until(
         _ node: NodeID, _ goal: String, _ holds: (NodeStatus.Group) -> Bool
     ) async throws {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         while true {
             let groups = await self.groups(of: [node])
             if !groups.isEmpty, groups.allSatisfy(holds) { return }
-            guard self.loop.now < end else { throw TestFault("node \(node) does not \(goal)") }
+            guard self.loop.now < end else { throw TestError("node \(node) does not \(goal)") }
             try await self.loop.sleep(for: .milliseconds(50))
         }
     }
 
     /// A node that may have forgotten a vote does not start again, and says what to do.
     func expectRefusal(of node: NodeID) async throws {
-        let status = try await self.cluster.awaitEnd(node, within: Self.patience)
+        let status = try await self.cluster.awaitEnd(node, within: Self.timeout)
         #expect(status == .exited(1))
         let said = await self.cluster.logTail(of: node)
         #expect(said.contains("holdfast node remove"), "\(said)")
@@ -92,7 +92,7 @@ private struct LogDamage: Sendable {
 
     /// Kills a node, and flips a byte of an entry that rests in a table.
     func flipByteInTable(of node: NodeID) async throws {
-        for _ in 0..<Self.mostTries {
+        for _ in 0..<Self.maxTries {
             try await self.objects.write(Self.batch)
             try await self.cluster.kill([node])
             // A start brings into tables what the log file has.
@@ -106,12 +106,12 @@ private struct LogDamage: Sendable {
             try await self.cluster.start(node)
             try await self.cluster.awaitReady([node])
         }
-        throw TestFault("no entry rests in a table")
+        throw TestError("no entry rests in a table")
     }
 
     /// Kills a node, and flips a byte of an entry that its log file holds, with others behind it.
     func flipByteInLogFile(of node: NodeID) async throws {
-        for _ in 0..<Self.mostTries {
+        for _ in 0..<Self.maxTries {
             try await self.objects.write(Self.batch)
             try await self.cluster.kill([node])
             if let path = try self.files(of: node, ending: ".log").last,
@@ -122,7 +122,7 @@ private struct LogDamage: Sendable {
             try await self.cluster.start(node)
             try await self.cluster.awaitReady([node])
         }
-        throw TestFault("no entry rests in the log file")
+        throw TestError("no entry rests in the log file")
     }
 
     /// Kills a node, cuts its log file before the last batch of entries, and starts it. Returns how
@@ -131,7 +131,7 @@ private struct LogDamage: Sendable {
     /// Only a *witness* can notice the cut: another node that has received the node's
     /// acknowledgement of these entries as the leader of their group, and still leads in that term.
     func cutLogFile(of node: NodeID) async throws -> ChildProcess.ExitStatus {
-        for _ in 0..<Self.mostTries {
+        for _ in 0..<Self.maxTries {
             let count = await self.objects.count
             let witnesses = await self.leadersOfObjects(besides: node)
             try await self.objects.write(Self.batch)
@@ -148,7 +148,7 @@ private struct LogDamage: Sendable {
             }
             if let status = try await self.end(of: node, noticedBy: witnesses) { return status }
         }
-        throw TestFault("no log file could be cut under leaders that stay")
+        throw TestError("no log file could be cut under leaders that stay")
     }
 
     /// Waits until a node has applied what is committed now. It has acknowledged these entries then.
@@ -164,7 +164,7 @@ private struct LogDamage: Sendable {
     private func end(
         of node: NodeID, noticedBy witnesses: [NodeStatus.Group]
     ) async throws -> ChildProcess.ExitStatus? {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         while self.loop.now < end {
             if let status = await self.endSoon(of: node) { return status }
             let groups = await self.groups(of: self.cluster.nodes)
@@ -174,7 +174,7 @@ private struct LogDamage: Sendable {
             if areReplaced { return nil }
         }
         let groups = await self.groups(of: self.cluster.nodes)
-        throw TestFault("a log that went back is not noticed by \(witnesses); now: \(groups)")
+        throw TestError("a log that went back is not noticed by \(witnesses); now: \(groups)")
     }
 
     private func endSoon(of node: NodeID) async -> ChildProcess.ExitStatus? {

@@ -19,7 +19,7 @@ extension ClusterTests {
 
             _ = try await fixture.holdfast(["put", letter, "bobs/"] + asBob)
             #expect(try await fixture.holdfast(["cat", "bobs/letter"] + asBob) == "a letter")
-            await #expect(throws: TestFault.self, "it is bob's") {
+            await #expect(throws: TestError.self, "it is bob's") {
                 _ = try await fixture.holdfast(["cat", "bobs/letter"])
             }
             #expect(try await fixture.key(["list"]).contains("\(id)  access key of bob, active\n"))
@@ -65,7 +65,7 @@ extension ClusterTests {
             #expect(try await fixture.holds(old))
             _ = try await fixture.holdfast(["link", "revoke", pinned])
             _ = try await fixture.key(["revoke", "1"])
-            await #expect(throws: TestFault.self, "no other key would sign links") {
+            await #expect(throws: TestError.self, "no other key would sign links") {
                 _ = try await fixture.key(["revoke", "2"])
             }
             try await fixture.until { try await !fixture.holds(pinned) }
@@ -92,7 +92,7 @@ extension ClusterFixture {
         do {
             return try await self.holdfast(["link"] + words).split(separator: "\n").first.map(
                 String.init)
-        } catch is TestFault { return nil }
+        } catch is TestError { return nil }
     }
 
     /// By the status of `holdfast link show`, which says that somebody has no right to something.
@@ -105,8 +105,8 @@ extension ClusterFixture {
         do {
             _ = try await self.holdfast(words)
             return true
-        } catch let fault as TestFault {
-            guard fault.description.contains("exited(5)") else { throw fault }
+        } catch let error as TestError {
+            guard error.description.contains("exited(5)") else { throw error }
             return false
         }
     }
@@ -115,7 +115,7 @@ extension ClusterFixture {
     fileprivate func until(_ isSo: () async throws -> Bool) async throws {
         let end = self.environment.now + .seconds(60)
         while try await !isSo() {
-            guard self.environment.now < end else { throw TestFault("it never came about") }
+            guard self.environment.now < end else { throw TestError("it never came about") }
             try await self.environment.loops[0].sleep(for: .milliseconds(100))
         }
     }

@@ -20,7 +20,7 @@ extension ClusterTests {
                 .trimmingCharacters(in: .whitespacesAndNewlines)
             #expect(MasterKeyID(old) != nil)
             let drop = ["key", "drop-master", "--key", old] + identities
-            await #expect(throws: TestFault.self, "it is in force") {
+            await #expect(throws: TestError.self, "it is in force") {
                 _ = try await fixture.holdfast(drop)
             }
 
@@ -49,7 +49,7 @@ extension ClusterFixture {
         while true {
             let status = try await self.holdfast(["status"])
             if status.split(separator: "\n").contains(where: { $0 == line }) { return }
-            guard self.environment.now < end else { throw TestFault("never said: \(status)") }
+            guard self.environment.now < end else { throw TestError("never said: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
     }

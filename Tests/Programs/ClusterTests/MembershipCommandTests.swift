@@ -19,7 +19,7 @@ extension ClusterTests {
             #expect(await cluster.logTail(of: lost).contains("holdfast node remove"))
 
             async let written: Void = fixture.writeObjects(60)
-            await #expect(throws: TestFault.self, "it votes") {
+            await #expect(throws: TestError.self, "it votes") {
                 _ = try await fixture.node(["remove", "5"])
             }
             _ = try await fixture.node(["remove", "5", "--lost"])
@@ -106,16 +106,16 @@ extension ClusterTests {
 extension ClusterFixture {
     /// Repeats a command until the lines that it writes are such.
     fileprivate func until(_ words: [String], _ holds: ([Substring]) -> Bool) async throws {
-        let end = self.environment.now + Self.patience
+        let end = self.environment.now + Self.timeout
         while true {
             let text = try await self.holdfast(words)
             if holds(text.split(separator: "\n")) { return }
-            guard self.environment.now < end else { throw TestFault("never so: \(text)") }
+            guard self.environment.now < end else { throw TestError("never so: \(text)") }
             try await self.environment.loops[0].sleep(for: .seconds(1))
         }
     }
 
-    private static let patience: Duration = .seconds(90)
+    private static let timeout: Duration = .seconds(90)
 
     /// Runs `holdfast node VERB …` with the directory of the cluster.
     fileprivate func node(_ words: [String]) async throws -> String {
@@ -133,10 +133,10 @@ extension ClusterFixture {
     }
 
     fileprivate func untilNode(_ number: Int, votesIn groups: String?) async throws {
-        let end = self.environment.now + Self.patience
+        let end = self.environment.now + Self.timeout
         while try await self.groups(ofNode: number) != groups {
             guard self.environment.now < end else {
-                throw TestFault("never so: \(try await self.node(["list"]))")
+                throw TestError("never so: \(try await self.node(["list"]))")
             }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
@@ -155,13 +155,13 @@ extension ClusterFixture {
         let gone = self.cluster.variables.adminAddresses[Int(removed.rawValue) - 1]
         #expect(variables.edges.count == nodes && !variables.adminAddresses.contains(gone))
         let addresses = variables.adminAddresses.map(\.description)
-        let end = self.environment.now + Self.patience
+        let end = self.environment.now + Self.timeout
         while true {
             let status = try await self.holdfast(
                 ["status", "--admin", addresses.joined(separator: ",")])
             let showsAll = addresses.allSatisfy { status.contains($0) }
             if showsAll, status.contains("LEADER"), !status.contains("NONE") { return }
-            guard self.environment.now < end else { throw TestFault("never whole: \(status)") }
+            guard self.environment.now < end else { throw TestError("never whole: \(status)") }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }
     }
@@ -188,7 +188,7 @@ extension ClusterFixture {
         _ node: NodeID, say name: String, above floor: Int
     ) async throws {
         let address = self.cluster.variables.adminAddresses[Int(node.rawValue) - 1]
-        let end = self.environment.now + Self.patience
+        let end = self.environment.now + Self.timeout
         while true {
             let text = try await self.run("curl", ["-fsS", "http://\(address)/metrics"])
             let line = text.split(separator: "\n").first { $0.hasPrefix(name + " ") }
@@ -198,7 +198,7 @@ extension ClusterFixture {
                 return
             }
             guard self.environment.now < end else {
-                throw TestFault("\(name) stays: \(line ?? "")")
+                throw TestError("\(name) stays: \(line ?? "")")
             }
             try await self.environment.loops[0].sleep(for: .milliseconds(500))
         }

@@ -1,13 +1,13 @@
+import Checkout
 import ChaosKit
 import Foundation
 import Testing
 
 private let programs =
-    URL(fileURLWithPath: #filePath).deletingLastPathComponent()
-    .deletingLastPathComponent().deletingLastPathComponent().path + "/ops"
+    Checkout.root + "/ops/bench"
 
 extension ClusterTests {
-    /// The small form of what `ops/memory` proves with 10 GB, 50 GB and a thousand clients.
+    /// The small form of what `ops/bench/memory` proves with 10 GB, 50 GB and a thousand clients.
     @Test func `what goes through a node does not stay in its memory`() async throws {
         try await withCluster { fixture in
             let said = try await fixture.run(
@@ -22,7 +22,7 @@ extension ClusterTests {
         }
     }
 
-    /// The small form of what `ops/idle` proves with an undisturbed minute: other tests share the
+    /// The small form of what `ops/bench/idle` proves with an undisturbed minute: other tests share the
     /// processors here, so their bound is not this one's to hold.
     @Test func `nodes that nobody uses stay small`() async throws {
         try await withCluster { fixture in

@@ -20,7 +20,7 @@ final class MeteredGate: Sendable {
     private let state = Mutex(0)
 
     /// A test of real processes ends long before.
-    private static let patience: Duration = .seconds(600)
+    private static let timeout: Duration = .seconds(600)
 
     init(
         to edge: EdgeAddress, _ metered: Direction, limitBytes: Int = .max,
@@ -44,7 +44,7 @@ final class MeteredGate: Sendable {
 
     private func serve() async {
         while true {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 let client = try await self.listener.accept()
                 let edge = try await self.environment.connect(
                     to: self.edge.address, on: self.loop, deadline: self.deadline)
@@ -56,12 +56,12 @@ final class MeteredGate: Sendable {
         }
     }
 
-    private var deadline: Instant { self.loop.now + Self.patience }
+    private var deadline: Instant { self.loop.now + Self.timeout }
 
     private func pass(
         from source: any ByteStream, to target: any ByteStream, _ direction: Direction
     ) async {
-        do throws(StreamFault) {
+        do throws(StreamError) {
             while direction != self.metered || !self.isShut {
                 let bytes = try await self.read(source)
                 if bytes.isEmpty { return target.finishWriting() }
@@ -75,18 +75,18 @@ final class MeteredGate: Sendable {
     }
 
     /// None at the end of the stream.
-    private func read(_ source: any ByteStream) async throws(StreamFault) -> [UInt8] {
+    private func read(_ source: any ByteStream) async throws(StreamError) -> [UInt8] {
         while true {
-            var fault: StreamFault?
+            var failure: StreamError?
             var isOver = false
             let bytes = [UInt8](unsafeUninitializedCapacity: 64 << 10) { buffer, count in
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     let read = try source.readNow(into: UnsafeMutableRawBufferPointer(buffer))
                     isOver = read == 0
                     count = read ?? 0
-                } catch { fault = error }
+                } catch { failure = error }
             }
-            if let fault { throw fault }
+            if let failure { throw failure }
             if isOver || !bytes.isEmpty { return bytes }
             try await source.readable(by: self.deadline)
         }

@@ -62,6 +62,6 @@ extension ClusterFixture {
             if answer.status == .ok, answer.body == [current] { return last }
             last = asked - began
         }
-        throw TestFault("\(edge) goes on showing what was before")
+        throw TestError("\(edge) goes on showing what was before")
     }
 }

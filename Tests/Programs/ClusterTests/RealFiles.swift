@@ -23,7 +23,7 @@ struct RealFiles {
     init(limitBytes: Int, perSize: Int) throws {
         let root = try Self.toolchain()
         guard let walker = FileManager.default.enumerator(atPath: root) else {
-            throw TestFault("\(root) cannot be read")
+            throw TestError("\(root) cannot be read")
         }
         var bySize: [Int: [Item]] = [:]
         for case let name as String in walker {
@@ -54,7 +54,7 @@ struct RealFiles {
             guard FileManager.default.isExecutableFile(atPath: program.path) else { continue }
             return program.deletingLastPathComponent().deletingLastPathComponent().path
         }
-        throw TestFault("there is no swift on PATH")
+        throw TestError("there is no swift on PATH")
     }
 }
 
@@ -63,7 +63,7 @@ func haveSameBytes(_ one: String, _ other: String, _ environment: any Environmen
     -> Bool
 {
     let files = environment.files
-    return try await environment.blocking(.disk) { () throws(FileFault) -> Bool in
+    return try await environment.blocking(.disk) { () throws(FileError) -> Bool in
         let (a, b) = (try files.open(one, .read), try files.open(other, .read))
         defer {
             a.close()

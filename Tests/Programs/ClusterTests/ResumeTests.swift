@@ -115,7 +115,7 @@ extension ClusterFixture {
         let process = try await self.process(arguments, through: gate)
         guard let status = await process.exitStatus(by: self.environment.now + .seconds(100)) else {
             process.send(.kill)
-            throw TestFault("\(arguments) does not end")
+            throw TestError("\(arguments) does not end")
         }
         let errors = String(decoding: await process.capturedErrors(), as: UTF8.self)
         #expect(status == .exited(0), "\(errors)")

@@ -42,9 +42,9 @@ private actor SlotLoad {
     static let clientCount = 6
     private static let bucketCount = 3
     private static let keysPerClient = 30
-    private static let patience: Duration = .seconds(90)
+    private static let timeout: Duration = .seconds(90)
     /// Failures that are kept; one is too many.
-    private static let mostFailures = 10
+    private static let maxFailures = 10
 
     nonisolated let loop: any EventLoop
     nonisolated var unownedExecutor: UnownedSerialExecutor {
@@ -62,7 +62,7 @@ private actor SlotLoad {
     init(on cluster: ProcessCluster) {
         self.loop = cluster.loop
         var once = EdgeAttempts.Limits()
-        once.mostRounds = 1
+        once.maxRounds = 1
         let attempts = once
         self.everyEdge = cluster.client()
         self.edges = cluster.nodes.map { cluster.client(edgesOf: [$0], attempts: attempts) }
@@ -89,9 +89,9 @@ private actor SlotLoad {
 
     /// Waits until so many more requests are answered than had been.
     func goesOn(from before: Int, by more: Int) async throws {
-        let end = self.loop.now + Self.patience
+        let end = self.loop.now + Self.timeout
         while self.requests < before + more, self.failures.isEmpty {
-            guard self.loop.now < end else { throw TestFault("requests do not go on") }
+            guard self.loop.now < end else { throw TestError("requests do not go on") }
             try await self.loop.sleep(for: .milliseconds(20))
         }
     }
@@ -120,7 +120,7 @@ private actor SlotLoad {
             let number = Int.random(in: 0..<Self.keysPerClient, using: &random)
             let writer = Int.random(in: self.edges.indices, using: &random)
             let reader = Int.random(in: self.edges.indices, using: &random)
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 try await self.put(client, number, through: self.edges[writer])
                 try await self.get(client, number, through: self.edges[reader])
             } catch { self.note("edges \(writer + 1) and \(reader + 1): \(error)") }
@@ -135,7 +135,7 @@ private actor SlotLoad {
 
     private func put(
         _ client: Int, _ number: Int, through edge: FileClient
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         self.requests += 1
         // Every third one is of chunks; the others rest in metadata.
         let content = SeededContent(
@@ -147,7 +147,7 @@ private actor SlotLoad {
 
     private func get(
         _ client: Int, _ number: Int, through edge: FileClient
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         self.requests += 1
         let object = self.object(client, number)
         let bytes = try await edge.objects.bytes(of: object, limit: 1 << 20)
@@ -156,7 +156,7 @@ private actor SlotLoad {
     }
 
     private func note(_ failure: String) {
-        guard self.failures.count < Self.mostFailures else { return }
+        guard self.failures.count < Self.maxFailures else { return }
         self.failures.append(failure)
     }
 }

@@ -5,7 +5,7 @@ import IORuntime
 import Primitives
 import Testing
 
-/// Real processes, real files, real sockets: what people will do with the program, and what will
+/// Real processes, real files, real sockets: what users will do with the program, and what will
 /// happen to them meanwhile. One at a time, because each has five processes.
 @Suite(.serialized, .timeLimit(.minutes(5))) struct ClusterTests {}
 
@@ -55,7 +55,7 @@ extension ClusterTests {
             try fixture.environment.files.replace(path, with: content.bytes)
             try await fixture.client.objects.ensureBucket(bucket)
             var once = EdgeAttempts.Limits()
-            once.mostRounds = 1
+            once.maxRounds = 1
             let ending = NodeID(3)
             let client = cluster.client(edgesOf: [ending], attempts: once)
             let object = RemotePath(bucket: bucket, key: "large")

@@ -32,7 +32,7 @@ extension ClusterTests {
             #expect(left.split(separator: "\n").count == 1 && left.hasSuffix(" b\n"), "\(left)")
             // With nothing left in it the bucket goes, too.
             _ = try await fixture.holdfast(["rm", "--recursive", "--versions", "kept"])
-            await #expect(throws: TestFault.self) { try await fixture.holdfast(["ls", "kept"]) }
+            await #expect(throws: TestError.self) { try await fixture.holdfast(["ls", "kept"]) }
         }
     }
 }

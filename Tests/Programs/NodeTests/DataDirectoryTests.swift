@@ -36,12 +36,12 @@ import Testing
         try data.claim(disk.files)
         for part in ["meta", "chunks"] {
             try disk.files.removeTree("/data/\(part)")
-            #expect(throws: NodeFault.dataGone(directory: "/data/\(part)")) {
+            #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
                 try data.claim(disk.files)
             }
             // A file system that is not mounted looks like this.
             try disk.files.makeDirectory("/data/\(part)")
-            #expect(throws: NodeFault.dataGone(directory: "/data/\(part)")) {
+            #expect(throws: NodeError.dataGone(directory: "/data/\(part)")) {
                 try data.claim(disk.files)
             }
             try disk.files.replace("/data/\(part)/node", with: Array(self.ours.utf8))
@@ -55,7 +55,7 @@ import Testing
         try data.claim(disk.files)
         try disk.files.replace("/data/meta/node", with: Array(Self.foreign.utf8))
         #expect(
-            throws: NodeFault.foreignData(
+            throws: NodeError.foreignData(
                 directory: "/data/meta", found: Self.foreign, expected: self.ours)
         ) { try data.claim(disk.files) }
     }
@@ -119,7 +119,7 @@ import Testing
 
     private func outcome(_ disk: TestDisk, expectedMarker: String?) throws -> Outcome {
         let directory = try self.directory()
-        do throws(NodeFault) { try directory.claim(disk.files) } catch {
+        do throws(NodeError) { try directory.claim(disk.files) } catch {
             switch error {
             case .foreignData("/data", found: expectedMarker, expected: self.ours): return .foreign
             case .dataGone("/data"): return .gone
@@ -132,9 +132,9 @@ import Testing
     @Test func `another node's data and data that went are told apart`() throws {
         let disk = try self.disk()
         try self.directory().claim(disk.files)
-        #expect(throws: NodeFault.self) { try self.directory(2).claim(disk.files) }
+        #expect(throws: NodeError.self) { try self.directory(2).claim(disk.files) }
         try disk.files.removeTree("/data")
-        #expect(throws: NodeFault.dataGone(directory: "/data")) {
+        #expect(throws: NodeError.dataGone(directory: "/data")) {
             try self.directory().claim(disk.files)
         }
     }
@@ -168,7 +168,7 @@ import Testing
     }
 
     @Test(arguments: [(-1, false), (0, false), (3599, false), (3600, true)] as [(Int64, Bool)])
-    func `a disk that fails again soon is left to a person`(after: Int64, isTaken: Bool) throws {
+    func `a disk that fails again soon is left to a user`(after: Int64, isTaken: Bool) throws {
         let disk = try self.disk()
         let data = try self.directory()
         data.noteEnd(MetaSettings.logFailureStatus, "first", disk.files)
@@ -179,10 +179,10 @@ import Testing
             #expect(try self.note(disk, at: 100 + after)?.reason == "second")
         } else {
             #expect(
-                throws: NodeFault.diskFailing(
+                throws: NodeError.diskFailing(
                     directory: "/data", reason: "second", note: "/identity/damaged")
             ) { try self.note(disk, at: 100 + after) }
-            // A person who has looked at the disk removes the note.
+            // A user who has looked at the disk removes the note.
             try disk.files.remove("/identity/damaged")
             #expect(try self.note(disk, at: 100 + after) == nil)
         }
@@ -192,7 +192,7 @@ import Testing
         let disk = try self.disk()
         try self.directory().noteEnd(MetaSettings.forgottenStatus, "it went back", disk.files)
         for seconds in [0, 1_000_000] as [Int64] {
-            #expect(throws: NodeFault.damaged(directory: "/data", reason: "it went back")) {
+            #expect(throws: NodeError.damaged(directory: "/data", reason: "it went back")) {
                 try self.note(disk, at: seconds)
             }
         }

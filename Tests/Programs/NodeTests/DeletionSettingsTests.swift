@@ -30,7 +30,7 @@ struct DeletionSettingsTests {
         #expect(options.sweep.graceWhenFull == .seconds(60))
         #expect(options.janitor.orphanGrace == .seconds(10_800))
         #expect(options.access.uploadLifetime == .seconds(3_600))
-        #expect(options.sweep.uploadPatience == .seconds(172_800))
+        #expect(options.sweep.uploadTimeout == .seconds(172_800))
         #expect(options.sweep.period == .seconds(7))
         #expect(options.janitor.pullPeriod == .seconds(8))
         #expect(options.janitor.walkPeriod == .seconds(540))
@@ -42,11 +42,11 @@ struct DeletionSettingsTests {
         ["--orphan-grace", "1h", "--upload-lifetime", "2h"],
     ])
     func `an orphan grace within the lifetime of uploads is refused`(arguments: [String]) {
-        #expect(throws: SettingsFault.self) { try self.options(arguments) }
+        #expect(throws: SettingsError.self) { try self.options(arguments) }
     }
 
     @Test(arguments: [["--deletion-grace", "366d"], ["--audit-period", "8d"]])
     func `a span outside of its bounds is refused`(arguments: [String]) {
-        #expect(throws: SettingsFault.self) { try self.options(arguments) }
+        #expect(throws: SettingsError.self) { try self.options(arguments) }
     }
 }

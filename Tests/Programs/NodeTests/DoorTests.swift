@@ -10,12 +10,12 @@ import Testing
     {
         let identities = try newCluster(["a", "a", "b"]).identities
         let (old, new) = (identities[0].door, identities[1].door)
-        let door = try DoorCertificate(old)
+        let door = try ServerCertificate(old)
         #expect(try !door.replace(with: old))
         let half = CertifiedKey(certificatePEM: new.certificatePEM, keyPEM: old.keyPEM)
-        #expect(throws: CertificateFault.keyMismatch) { try door.replace(with: half) }
+        #expect(throws: CertificateError.keyMismatch) { try door.replace(with: half) }
         let torn = CertifiedKey(certificatePEM: "", keyPEM: new.keyPEM)
-        #expect(throws: CertificateFault.self) { try door.replace(with: torn) }
+        #expect(throws: CertificateError.self) { try door.replace(with: torn) }
         #expect(try !door.replace(with: old), "the one in force stays")
         #expect(try door.replace(with: new))
         #expect(try !door.replace(with: new))

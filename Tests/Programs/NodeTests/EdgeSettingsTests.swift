@@ -35,6 +35,6 @@ struct EdgeSettingsTests {
         ["--head-cache-mib", "0"], ["--link-staleness", "1s"], ["--link-staleness", "2m"],
     ])
     func `what is out of its bounds is refused`(arguments: [String]) {
-        #expect(throws: SettingsFault.self) { try self.options(arguments) }
+        #expect(throws: SettingsError.self) { try self.options(arguments) }
     }
 }

@@ -67,6 +67,6 @@ import Testing
     func `a list that cannot be understood is not passed over`(text: String) throws {
         let disk = try self.disk()
         try disk.files.replace("/identity/nodes", with: Array(text.utf8))
-        #expect(throws: NodeFault.self) { try self.read(disk) }
+        #expect(throws: NodeError.self) { try self.read(disk) }
     }
 }

@@ -35,6 +35,6 @@ struct LogSettingsTests {
         ["--snapshot-rate-mib", "fast"], ["--names-kept", "1023"],
     ])
     func `what is out of its bounds is refused`(arguments: [String]) {
-        #expect(throws: SettingsFault.self) { try self.options(arguments) }
+        #expect(throws: SettingsError.self) { try self.options(arguments) }
     }
 }

@@ -54,8 +54,8 @@ import Testing
         for directory in Self.directories.prefix(2) {
             #expect(try self.ids(in: directory) == [new])
         }
-        #expect(throws: MasterKeyFilesFault.unknownKey(old)) { try files.drop(old, self.files) }
-        #expect(throws: MasterKeyFilesFault.onlyKey("/one/master.keys")) {
+        #expect(throws: MasterKeyFilesError.unknownKey(old)) { try files.drop(old, self.files) }
+        #expect(throws: MasterKeyFilesError.onlyKey("/one/master.keys")) {
             try files.drop(new, self.files)
         }
     }
@@ -78,13 +78,13 @@ import Testing
 
     @Test func `a file that is no ring stops the command before it changes anything`() throws {
         try self.files.replace("/two/master.keys", with: Array("version = 1\n".utf8))
-        #expect(throws: MasterKeyFilesFault.unreadable("/two/master.keys", .wrongKeys)) {
+        #expect(throws: MasterKeyFilesError.unreadable("/two/master.keys", .wrongKeys)) {
             _ = try self.open()
         }
-        #expect(throws: MasterKeyFilesFault.noKeys) {
+        #expect(throws: MasterKeyFilesError.noKeys) {
             _ = try MasterKeyFiles(identityDirectories: ["/three"], self.files)
         }
-        #expect(throws: MasterKeyFilesFault.noIdentity("/four")) {
+        #expect(throws: MasterKeyFilesError.noIdentity("/four")) {
             _ = try MasterKeyFiles(identityDirectories: ["/four"], self.files)
         }
     }
@@ -92,7 +92,7 @@ import Testing
     @Test func `a full ring takes no further key`() throws {
         var files = try self.open()
         for byte in 2...8 { _ = try files.rotate(randomness: self.bytes(UInt8(byte)), self.files) }
-        #expect(throws: MasterKeyFilesFault.tooManyKeys) {
+        #expect(throws: MasterKeyFilesError.tooManyKeys) {
             try files.rotate(randomness: self.bytes(9), self.files)
         }
     }

@@ -24,8 +24,8 @@ import Testing
     }
 
     @Test func `two nodes are refused, and none`() {
-        #expect(throws: NewCluster.Fault.layout(.twoNodes)) { try newCluster(["a", "b"]) }
-        #expect(throws: NewCluster.Fault.layout(.noNodes)) { try newCluster([]) }
+        #expect(throws: NewCluster.Failure.layout(.twoNodes)) { try newCluster(["a", "b"]) }
+        #expect(throws: NewCluster.Failure.layout(.noNodes)) { try newCluster([]) }
     }
 
     @Test(arguments: [
@@ -130,7 +130,7 @@ import Testing
     @Test(arguments: [
         NodeIdentity.File.configuration, NodeIdentity.File.authority,
         NodeIdentity.File.nodeCertificate, NodeIdentity.File.nodeKey,
-        NodeIdentity.File.doorCertificate, NodeIdentity.File.doorKey,
+        NodeIdentity.File.serverCertificate, NodeIdentity.File.serverKey,
         NodeIdentity.File.masterKeys, NodeIdentity.File.bootstrap, NodeIdentity.File.administrator,
     ])
     func `a file that is missing or no text is named, with what to do`(name: String) throws {
@@ -152,7 +152,7 @@ import Testing
     }
 
     private func expectRefusal(of path: String, _ disk: TestDisk) throws {
-        do throws(NodeFault) {
+        do throws(NodeError) {
             _ = try NodeIdentity.read("/identity", disk.files)
             Issue.record("\(path) is damaged")
         } catch {

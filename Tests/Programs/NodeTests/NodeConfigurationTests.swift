@@ -42,23 +42,23 @@ import Testing
     @Test func `every name must stand there once`() {
         for line in Self.lines {
             let name = String(line.prefix { $0 != " " })
-            #expect(throws: NodeConfiguration.Fault.missing(name)) {
+            #expect(throws: NodeConfiguration.Failure.missing(name)) {
                 try NodeConfiguration(text: self.text(name, nil))
             }
-            #expect(throws: NodeConfiguration.Fault.repeatedName(name)) {
+            #expect(throws: NodeConfiguration.Failure.repeatedName(name)) {
                 try NodeConfiguration(text: Self.text + line)
             }
-            #expect(throws: NodeConfiguration.Fault.invalid(name: name, value: "")) {
+            #expect(throws: NodeConfiguration.Failure.invalid(name: name, value: "")) {
                 try NodeConfiguration(text: self.text(name, ""))
             }
         }
     }
 
     @Test func `what is no setting is refused with its place`() {
-        #expect(throws: NodeConfiguration.Fault.malformedLine(number: 12)) {
+        #expect(throws: NodeConfiguration.Failure.malformedLine(number: 12)) {
             try NodeConfiguration(text: Self.text + "what")
         }
-        #expect(throws: NodeConfiguration.Fault.unknownName("colour")) {
+        #expect(throws: NodeConfiguration.Failure.unknownName("colour")) {
             try NodeConfiguration(text: Self.text + "colour = red")
         }
     }
@@ -71,7 +71,7 @@ import Testing
         ("voters", "1,2,3,"), ("groups", "0,-1"),
     ])
     func `a value that cannot be is refused by its name`(name: String, value: String) {
-        #expect(throws: NodeConfiguration.Fault.invalid(name: name, value: value)) {
+        #expect(throws: NodeConfiguration.Failure.invalid(name: name, value: value)) {
             try NodeConfiguration(text: self.text(name, value))
         }
     }
@@ -83,7 +83,7 @@ import Testing
         ("groups", "1,2"),
     ])
     func `settings that contradict each other are refused`(name: String, value: String) {
-        #expect(throws: NodeConfiguration.Fault.contradictory(name: name)) {
+        #expect(throws: NodeConfiguration.Failure.contradictory(name: name)) {
             try NodeConfiguration(text: self.text(name, value))
         }
     }
@@ -97,7 +97,7 @@ import Testing
                 let place = Int.random(in: 0..<text.count, using: &generator)
                 text[place] = alphabet[Int.random(in: 0..<alphabet.count, using: &generator)]
             }
-            do throws(NodeConfiguration.Fault) {
+            do throws(NodeConfiguration.Failure) {
                 let read = try NodeConfiguration(text: String(text))
                 #expect(try NodeConfiguration(text: read.text) == read)
             } catch {}

@@ -17,13 +17,13 @@ import Testing
             let wrapped = key.wrap([5, 6], context: "it", nonce: Self.nonce)
             #expect(WrappedSecret.masterKey(of: wrapped) == key.id)
             #expect(try ring.unwrap(wrapped, context: "it") == [5, 6])
-            #expect(throws: UnwrapFault.damaged) { try ring.unwrap(wrapped, context: "other") }
+            #expect(throws: UnwrapError.damaged) { try ring.unwrap(wrapped, context: "other") }
         }
         let foreign = other.wrap([5], context: "it", nonce: Self.nonce)
-        #expect(throws: UnwrapFault.keyMissing(other.id)) {
+        #expect(throws: UnwrapError.keyMissing(other.id)) {
             try ring.unwrap(foreign, context: "it")
         }
-        #expect(throws: UnwrapFault.damaged) { try ring.unwrap([1, 2, 3], context: "it") }
+        #expect(throws: UnwrapError.damaged) { try ring.unwrap([1, 2, 3], context: "it") }
     }
 
     /// What a key commits to: no envelope opens under a key that it does not name.
@@ -32,7 +32,7 @@ import Testing
         let ring = try #require(MasterKeyRing([old, new]))
         var wrapped = old.wrap([5, 6], context: "it", nonce: Self.nonce)
         wrapped.replaceSubrange(1..<17, with: new.id.bytes)
-        #expect(throws: UnwrapFault.damaged) { try ring.unwrap(wrapped, context: "it") }
+        #expect(throws: UnwrapError.damaged) { try ring.unwrap(wrapped, context: "it") }
     }
 
     @Test func `a ring has each key once, and always one`() throws {
@@ -79,7 +79,7 @@ import Testing
                 }
                 if bytes.isEmpty { break }
             }
-            do throws(MasterKeyRing.Fault) {
+            do throws(MasterKeyRing.Failure) {
                 let ring = try MasterKeyRing(text: String(decoding: bytes, as: UTF8.self))
                 #expect(known.isSuperset(of: ring.ids))
             } catch { refused += 1 }
@@ -90,8 +90,8 @@ import Testing
     @Test func `a file with a wrong digit, or without its version, is refused`() throws {
         let key = try self.key(1)
         let line = "\(key.id) = \(key.digits)"
-        typealias Fault = MasterKeyRing.Fault
-        let files: [(String, Fault)] = [
+        typealias Failure = MasterKeyRing.Failure
+        let files: [(String, Failure)] = [
             ("", .unknownVersion), (line, .unknownVersion),
             ("version = 2\n" + line, .unknownVersion),
             ("version = 1\n", .wrongKeys), ("version = 1\n\(line)\n\(line)", .wrongKeys),
@@ -99,8 +99,8 @@ import Testing
             ("version = 1\n\(line) x", .malformedLine(number: 2)),
             ("version = 1\n\(line.dropLast())2", .wrongKey(line: 2)),
         ]
-        for (text, fault) in files {
-            #expect(throws: fault) { try MasterKeyRing(text: text) }
+        for (text, error) in files {
+            #expect(throws: error) { try MasterKeyRing(text: text) }
         }
     }
 }

@@ -20,7 +20,7 @@ final class MemoryPipe {
         self.capacity = capacity
     }
 
-    func read(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func read(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         if self.isBroken { throw .reset }
         if self.bytes.isEmpty { return self.hasEnded ? 0 : nil }
         let count = min(buffer.count, self.bytes.count)
@@ -30,7 +30,7 @@ final class MemoryPipe {
         return count
     }
 
-    func write(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func write(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         if self.isBroken { throw .reset }
         var taken = 0
         for buffer in buffers {
@@ -64,7 +64,7 @@ final class MemoryPipe {
         self.wake(&self.writer)
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         while self.bytes.isEmpty, !self.hasEnded, !self.isBroken {
             if self.loop.now >= deadline { throw .deadlineExceeded }
             await withUnsafeContinuation { continuation in
@@ -79,7 +79,7 @@ final class MemoryPipe {
         }
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         while self.bytes.count == self.capacity, !self.isBroken, !self.hasEnded {
             if self.loop.now >= deadline { throw .deadlineExceeded }
             await withUnsafeContinuation { continuation in
@@ -127,22 +127,22 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
     var loop: any EventLoop { self.steppingLoop }
     var remoteAddress: SocketAddress { SocketAddress(host: "127.0.0.1", port: 1) }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         if self.isClosed { throw .closed }
         return try self.incoming.read(into: buffer)
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         try await self.incoming.readable(by: deadline)
         if self.isClosed { throw .closed }
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         if self.isClosed { throw .closed }
         return try self.outgoing.write(buffers)
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         try await self.outgoing.writable(by: deadline)
         if self.isClosed { throw .closed }
     }

@@ -43,17 +43,17 @@ import Testing
 
     private static func send(
         _ saying: Saying, over channel: any SecureChannel, by deadline: Instant
-    ) async throws(StreamFault) {
+    ) async throws(StreamError) {
         guard let passage = channel.sealedPassage else { throw .closed }
         while try !Self.sendNow(saying, passage) { try await channel.writable(by: deadline) }
     }
 
     private static func sendNow(
         _ saying: Saying, _ passage: any SealedPassage
-    ) throws(StreamFault) -> Bool {
-        let result: Result<Bool, StreamFault> = saying.plain.withUnsafeBytes { plain in
+    ) throws(StreamError) -> Bool {
+        let result: Result<Bool, StreamError> = saying.plain.withUnsafeBytes { plain in
             saying.payload.withUnsafeBytes { payload in
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     return .success(try passage.writeNow(plain, thenSealed: payload))
                 } catch { return .failure(error) }
             }
@@ -64,7 +64,7 @@ import Testing
     /// Reads what has the lengths of `expected`.
     private static func receive(
         like expected: Saying, from channel: any SecureChannel, by deadline: Instant
-    ) async throws(StreamFault) -> Saying {
+    ) async throws(StreamError) -> Saying {
         var plain: [UInt8] = []
         if !expected.plain.isEmpty {
             plain = try await channel.readAll(limit: expected.plain.count, by: deadline)
@@ -84,9 +84,9 @@ import Testing
 
     private static func readNow(
         _ passage: any SealedPassage, into payload: inout [UInt8], from filled: Int
-    ) throws(StreamFault) -> Int? {
-        let result: Result<Int?, StreamFault> = payload.withUnsafeMutableBytes { room in
-            do throws(StreamFault) {
+    ) throws(StreamError) -> Int? {
+        let result: Result<Int?, StreamError> = payload.withUnsafeMutableBytes { room in
+            do throws(StreamError) {
                 return .success(try passage.readSealedNow(into: room, from: filled))
             } catch { return .failure(error) }
         }
@@ -97,16 +97,16 @@ import Testing
     private static func carry(
         _ sayings: [Saying], over handshake: Handshake,
         meanwhile change: @escaping @Sendable (MemoryPipe) -> Void = { _ in }
-    ) throws -> (read: [Saying], fault: StreamFault?) {
+    ) throws -> (read: [Saying], error: StreamError?) {
         let (client, server) = (try handshake.client.get(), try handshake.server.get())
         let loop = handshake.loop
         let pipe = Box(handshake.streams.client.outgoing)
         let read = Box<[Saying]>([])
-        let fault = Box<StreamFault?>(nil)
+        let failure = Box<StreamError?>(nil)
         let isDone = loop.run {
             let deadline = loop.now + .seconds(10)
             let sending = loop.spawn {
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     for saying in sayings {
                         try await Self.send(saying, over: client, by: deadline)
                     }
@@ -117,17 +117,17 @@ import Testing
                 await sending.finished()
                 change(pipe.value)
             }
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 for saying in sayings {
                     read.value.append(
                         try await Self.receive(like: saying, from: server, by: deadline))
                 }
-            } catch { fault.value = error }
+            } catch { failure.value = error }
             server.close()
             await sending.finished()
         }
         #expect(isDone)
-        return (read.value, fault.value)
+        return (read.value, failure.value)
     }
 
     private static let sayings = [
@@ -138,8 +138,8 @@ import Testing
     @Test(arguments: [999, 7_777, 300_000, 4_000_000])
     func `payloads arrive between plain bytes, however narrow the pipe`(capacity: Int) throws {
         let handshake = self.handshake(capacity: capacity)
-        let (read, fault) = try Self.carry(Self.sayings, over: handshake)
-        #expect(fault == nil)
+        let (read, error) = try Self.carry(Self.sayings, over: handshake)
+        #expect(error == nil)
         #expect(read == Self.sayings)
     }
 
@@ -160,10 +160,10 @@ import Testing
         let places =
             Array(0..<21) + (0..<40).map { _ in Int.random(in: 21..<20_021, using: &random) }
         for place in places {
-            let (read, fault) = try Self.carry(
+            let (read, error) = try Self.carry(
                 [saying], over: self.handshake(capacity: 4_000_000)
             ) { pipe in pipe.edit { $0[place] ^= 1 << UInt8(place % 8) } }
-            #expect(read.isEmpty && fault != nil, "byte \(place)")
+            #expect(read.isEmpty && error != nil, "byte \(place)")
         }
     }
 
@@ -175,12 +175,12 @@ import Testing
             { $0.removeFirst(size) },
             { $0.replaceSubrange(size..<2 * size, with: $0[..<size]) },
         ]
-        let refused = StreamFault.insecure("a sealed record is not the one that was sent")
+        let refused = StreamError.insecure("a sealed record is not the one that was sent")
         for (number, change) in changes.enumerated() {
-            let (read, fault) = try Self.carry(
+            let (read, error) = try Self.carry(
                 sayings, over: self.handshake(capacity: 4_000_000)
             ) { $0.edit(change) }
-            #expect(fault == refused)
+            #expect(error == refused)
             #expect(read.count == (number == 2 ? 1 : 0))
         }
     }
@@ -192,10 +192,10 @@ import Testing
             let handshake = self.handshake(capacity: 4_000_000)
             let (client, server) = (try handshake.client.get(), try handshake.server.get())
             let loop = handshake.loop
-            let fault = Box<StreamFault?>(nil)
+            let failure = Box<StreamError?>(nil)
             let isDone = loop.run {
                 let deadline = loop.now + .seconds(1)
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     if comes {
                         try await Self.send(Saying([], [1, 2, 3]), over: client, by: deadline)
                         _ = try await server.readAll(limit: 3, by: deadline)
@@ -204,11 +204,11 @@ import Testing
                         _ = try await Self.receive(
                             like: Saying([], [1, 2, 3]), from: server, by: deadline)
                     }
-                } catch { fault.value = error }
+                } catch { failure.value = error }
             }
             #expect(isDone)
             #expect(
-                fault.value
+                failure.value
                     == .insecure(
                         comes
                             ? "a sealed record came unannounced"

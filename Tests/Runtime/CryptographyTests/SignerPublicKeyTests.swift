@@ -34,14 +34,14 @@ import Testing
     }
 
     @Test(arguments: [
-        ("", SignerKeyFault.unreadable), ("-----BEGIN PUBLIC KEY-----", .unreadable),
+        ("", SignerKeyError.unreadable), ("-----BEGIN PUBLIC KEY-----", .unreadable),
         ("-----BEGIN RSA PRIVATE KEY-----", .isPrivate), (Self.rsa1024, .unfitKind),
         (Self.onP384, .unfitKind), (Self.ed25519, .unfitKind),
     ])
     func `what is no public key of a signer is refused by what it is`(
-        pem: String, fault: SignerKeyFault
+        pem: String, error: SignerKeyError
     ) {
-        #expect(throws: fault) { try SignerPublicKey(pem: pem) }
+        #expect(throws: error) { try SignerPublicKey(pem: pem) }
     }
 
     private static let rsa1024 = """

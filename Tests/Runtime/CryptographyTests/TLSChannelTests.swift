@@ -27,9 +27,9 @@ import Testing
     }
 
     private static func catching(
-        _ work: () async throws(StreamFault) -> Void
-    ) async -> StreamFault? {
-        do throws(StreamFault) {
+        _ work: () async throws(StreamError) -> Void
+    ) async -> StreamError? {
+        do throws(StreamError) {
             try await work()
             return nil
         } catch { return error }
@@ -47,33 +47,33 @@ import Testing
         let loop = handshake.loop
         let isDone = loop.run {
             let deadline = loop.now + .seconds(100)
-            let fault = await Self.catching { () throws(StreamFault) in
+            let error = await Self.catching { () throws(StreamError) in
                 let sending = loop.spawn {
-                    let fault = await Self.catching { () throws(StreamFault) in
+                    let error = await Self.catching { () throws(StreamError) in
                         try await client.write(up, by: deadline)
                         client.finishWriting()
                     }
-                    #expect(fault == nil)
+                    #expect(error == nil)
                 }
                 let answering = loop.spawn {
-                    let fault = await Self.catching { () throws(StreamFault) in
+                    let error = await Self.catching { () throws(StreamError) in
                         try await server.write(down, by: deadline)
                         server.finishWriting()
                     }
-                    #expect(fault == nil)
+                    #expect(error == nil)
                 }
                 let reading = loop.spawn {
-                    let fault = await Self.catching { () throws(StreamFault) in
+                    let error = await Self.catching { () throws(StreamError) in
                         received.value.atClient = try await client.readAll(by: deadline)
                     }
-                    #expect(fault == nil)
+                    #expect(error == nil)
                 }
                 received.value.atServer = try await server.readAll(by: deadline)
                 await sending.finished()
                 await answering.finished()
                 await reading.finished()
             }
-            #expect(fault == nil)
+            #expect(error == nil)
         }
         #expect(isDone)
         #expect(received.value.atServer == up)
@@ -90,19 +90,19 @@ import Testing
         let isDone = loop.run {
             let deadline = loop.now + .seconds(10)
             let serving = loop.spawn {
-                let fault = await Self.catching { () throws(StreamFault) in
+                let error = await Self.catching { () throws(StreamError) in
                     let read = try await server.readAll(limit: request.count, by: deadline)
                     #expect(read == request)
                     try await server.write([1, 2, 3], by: deadline)
                 }
-                #expect(fault == nil)
+                #expect(error == nil)
             }
-            let fault = await Self.catching { () throws(StreamFault) in
+            let error = await Self.catching { () throws(StreamError) in
                 let taken = try client.writeNow(request, inPiecesOf: request.count)
                 #expect(taken == request.count)
                 answer.value = try await client.readAll(limit: 3, by: deadline)
             }
-            #expect(fault == nil)
+            #expect(error == nil)
             await serving.finished()
         }
         #expect(isDone)
@@ -113,14 +113,14 @@ import Testing
         let handshake = self.handshake(capacity: 5_000)
         let client = try handshake.client.get()
         let loop = handshake.loop
-        let fault = Box<StreamFault?>(nil)
+        let error = Box<StreamError?>(nil)
         _ = loop.run {
-            fault.value = await Self.catching { () throws(StreamFault) in
+            error.value = await Self.catching { () throws(StreamError) in
                 try await client.write(
                     [UInt8](repeating: 1, count: 1_000_000), by: loop.now + .seconds(3))
             }
         }
-        #expect(fault.value == .deadlineExceeded)
+        #expect(error.value == .deadlineExceeded)
         #expect(loop.now >= Instant(nanoseconds: 3_000_000_000))
     }
 
@@ -134,13 +134,13 @@ import Testing
         let loop = handshake.loop
         let received = Box<[UInt8]>([])
         _ = loop.run {
-            let fault = await Self.catching { () throws(StreamFault) in
+            let error = await Self.catching { () throws(StreamError) in
                 let taken = try client.writeNow(joined, inPiecesOf: 10)
                 #expect(taken == 1_000)
                 received.value = try await server.readAll(
                     limit: 1_000, by: loop.now + .seconds(1))
             }
-            #expect(fault == nil)
+            #expect(error == nil)
         }
         #expect(received.value == joined)
         let overhead = 22
@@ -154,7 +154,7 @@ import Testing
         let loop = handshake.loop
         let isDone = loop.run {
             let deadline = loop.now + .seconds(1)
-            let fault = await Self.catching { () throws(StreamFault) in
+            let error = await Self.catching { () throws(StreamError) in
                 try await client.write([1], by: deadline)
                 client.finishWriting()
                 #expect(try await server.readAll(by: deadline) == [1])
@@ -162,8 +162,8 @@ import Testing
                 server.finishWriting()
                 #expect(try await client.readAll(by: deadline) == [2, 3])
             }
-            #expect(fault == nil)
-            let late = await Self.catching { () throws(StreamFault) in
+            #expect(error == nil)
+            let late = await Self.catching { () throws(StreamError) in
                 try await client.write([4], by: deadline)
             }
             #expect(late == .closed)
@@ -176,36 +176,36 @@ import Testing
         let client = try handshake.client.get()
         let server = try handshake.server.get()
         let loop = handshake.loop
-        let fault = Box<StreamFault?>(nil)
+        let error = Box<StreamError?>(nil)
         _ = loop.run {
             let deadline = loop.now + .seconds(1)
-            fault.value = await Self.catching { () throws(StreamFault) in
+            error.value = await Self.catching { () throws(StreamError) in
                 try await client.write([1], by: deadline)
                 handshake.streams.client.outgoing.end()
                 _ = try await server.readAll(by: deadline)
             }
         }
-        #expect(fault.value == .endedEarly)
+        #expect(error.value == .endedEarly)
     }
 
     @Test func `who waits is woken when this side closes`() throws {
         let handshake = self.handshake(capacity: 5_000)
         let client = try handshake.client.get()
         let loop = handshake.loop
-        let faults = Box<[StreamFault?]>([])
+        let faults = Box<[StreamError?]>([])
         let isDone = loop.run {
             let deadline = loop.now + .seconds(50)
             let writing = loop.spawn {
-                let fault = await Self.catching { () throws(StreamFault) in
+                let error = await Self.catching { () throws(StreamError) in
                     try await client.write([UInt8](repeating: 1, count: 500_000), by: deadline)
                 }
-                faults.value.append(fault)
+                faults.value.append(error)
             }
             let reading = loop.spawn {
-                let fault = await Self.catching { () throws(StreamFault) in
+                let error = await Self.catching { () throws(StreamError) in
                     try await client.readable(by: deadline)
                 }
-                faults.value.append(fault)
+                faults.value.append(error)
             }
             loop.spawn { client.close() }
             await writing.finished()
@@ -224,17 +224,17 @@ import Testing
         let broken = try bad.server.get()
         bad.streams.client.outgoing.flip = (bad.streams.client.outgoing.count + 10, 1)
         let badClient = try bad.client.get()
-        let fault = Box<StreamFault?>(nil)
+        let error = Box<StreamError?>(nil)
         _ = bad.loop.run {
-            fault.value = await Self.catching { () throws(StreamFault) in
+            error.value = await Self.catching { () throws(StreamError) in
                 try await badClient.write([1, 2, 3], by: bad.loop.now + .seconds(1))
                 _ = try await broken.readAll(limit: 3, by: bad.loop.now + .seconds(1))
             }
         }
-        #expect(fault.value == .insecure("TLS: decryption failed or bad record mac"))
+        #expect(error.value == .insecure("TLS: decryption failed or bad record mac"))
         let received = Box<[UInt8]>([])
         _ = good.loop.run {
-            _ = await Self.catching { () throws(StreamFault) in
+            _ = await Self.catching { () throws(StreamError) in
                 try await client.write([7], by: good.loop.now + .seconds(1))
                 received.value = try await server.readAll(
                     limit: 1, by: good.loop.now + .seconds(1))
@@ -258,9 +258,9 @@ import Testing
             else { continue }
             let (sender, receiver) = isUpward ? (client, server) : (server, client)
             let received = Box<[UInt8]>([])
-            let fault = Box<StreamFault?>(nil)
+            let error = Box<StreamError?>(nil)
             _ = handshake.loop.run {
-                fault.value = await Self.catching { () throws(StreamFault) in
+                error.value = await Self.catching { () throws(StreamError) in
                     let deadline = handshake.loop.now + .seconds(1)
                     try await sender.write(message, by: deadline)
                     sender.finishWriting()
@@ -270,7 +270,7 @@ import Testing
             let isWhole = received.value == message
             let stream = isUpward ? handshake.streams.client : handshake.streams.server
             #expect(isWhole == (stream.outgoing.count <= position))
-            #expect((fault.value == nil) == isWhole)
+            #expect((error.value == nil) == isWhole)
         }
     }
 }

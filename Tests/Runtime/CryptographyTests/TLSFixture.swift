@@ -41,8 +41,8 @@ struct TLSFixture {
 struct Handshake {
     let loop: SteppingLoop
     let streams: (client: MemoryStream, server: MemoryStream)
-    let client: Result<any SecureChannel, StreamFault>
-    let server: Result<any SecureChannel, StreamFault>
+    let client: Result<any SecureChannel, StreamError>
+    let server: Result<any SecureChannel, StreamError>
 
     init(
         _ clientSecurity: TLSChannelSecurity, as role: ChannelRole,
@@ -52,8 +52,8 @@ struct Handshake {
         let loop = SteppingLoop()
         let streams = MemoryStream.pair(on: loop, capacity: capacity)
         prepare(streams.client, streams.server)
-        let client = Box<Result<any SecureChannel, StreamFault>?>(nil)
-        let server = Box<Result<any SecureChannel, StreamFault>?>(nil)
+        let client = Box<Result<any SecureChannel, StreamError>?>(nil)
+        let server = Box<Result<any SecureChannel, StreamError>?>(nil)
         _ = loop.run {
             let accepting = loop.spawn {
                 server.value = await Self.secure(streams.server, as: .server, serverSecurity)
@@ -69,30 +69,30 @@ struct Handshake {
 
     static func secure(
         _ stream: any ByteStream, as role: ChannelRole, _ security: TLSChannelSecurity
-    ) async -> Result<any SecureChannel, StreamFault> {
-        do throws(StreamFault) {
+    ) async -> Result<any SecureChannel, StreamError> {
+        do throws(StreamError) {
             let deadline = stream.loop.now + .seconds(5)
             return .success(try await security.secure(stream, as: role, deadline: deadline))
         } catch { return .failure(error) }
     }
 
-    var clientFault: StreamFault? {
-        if case .failure(let fault) = self.client { fault } else { nil }
+    var clientError: StreamError? {
+        if case .failure(let error) = self.client { error } else { nil }
     }
 
-    var serverFault: StreamFault? {
-        if case .failure(let fault) = self.server { fault } else { nil }
+    var serverError: StreamError? {
+        if case .failure(let error) = self.server { error } else { nil }
     }
 
     /// The reason at either end, as text.
     var reasons: String {
-        "\(String(describing: self.clientFault)) / \(String(describing: self.serverFault))"
+        "\(String(describing: self.clientError)) / \(String(describing: self.serverError))"
     }
 }
 
 extension ByteStream {
     /// Reads until the end, or until `limit` bytes are there.
-    func readAll(limit: Int = .max, by deadline: Instant) async throws(StreamFault) -> [UInt8] {
+    func readAll(limit: Int = .max, by deadline: Instant) async throws(StreamError) -> [UInt8] {
         var all: [UInt8] = []
         while all.count < limit {
             guard let piece = try self.readPiece() else {
@@ -105,14 +105,14 @@ extension ByteStream {
         return all
     }
 
-    private func readPiece() throws(StreamFault) -> [UInt8]? {
+    private func readPiece() throws(StreamError) -> [UInt8]? {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 10_000, alignment: 1)
         defer { buffer.deallocate() }
         return try self.readNow(into: buffer).map { Array(buffer[..<$0]) }
     }
 
     /// Writes pieces of `size` bytes each in one call.
-    func writeNow(_ bytes: [UInt8], inPiecesOf size: Int) throws(StreamFault) -> Int {
+    func writeNow(_ bytes: [UInt8], inPiecesOf size: Int) throws(StreamError) -> Int {
         let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: bytes.count, alignment: 1)
         defer { buffer.deallocate() }
         buffer.copyBytes(from: bytes)

@@ -25,10 +25,10 @@ import Testing
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(3)), with: try self.ours.peers(2))
         #expect(
-            handshake.clientFault
+            handshake.clientError
                 == .insecure("the other end's certificate is refused: it is of node 2, not 3"))
         #expect(
-            handshake.serverFault
+            handshake.serverError
                 == .insecure("the other end refuses: sslv3 alert bad certificate"))
         #expect(handshake.streams.client.isClosed && handshake.streams.server.isClosed)
     }
@@ -47,7 +47,7 @@ import Testing
             cluster: self.ours.cluster, isRevoked: { _ in false })
         let handshake = Handshake(
             client, as: .client(of: NodeID(2)), with: try self.ours.peers(2))
-        #expect("\(String(describing: handshake.serverFault))".contains("certificate is refused"))
+        #expect("\(String(describing: handshake.serverError))".contains("certificate is refused"))
     }
 
     @Test
@@ -63,7 +63,7 @@ import Testing
             identity: try self.theirs.node(2), authority: both, cluster: self.theirs.cluster,
             isRevoked: { _ in false })
         let handshake = Handshake(client, as: .client(of: NodeID(2)), with: server)
-        #expect("\(String(describing: handshake.clientFault))".contains("it is of cluster bbbb"))
+        #expect("\(String(describing: handshake.clientError))".contains("it is of cluster bbbb"))
     }
 
     @Test func `an expired certificate is refused`() throws {
@@ -72,7 +72,7 @@ import Testing
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)),
             with: try self.ours.peers(identity: old))
-        #expect("\(String(describing: handshake.clientFault))".contains("expired"))
+        #expect("\(String(describing: handshake.clientError))".contains("expired"))
     }
 
     @Test func `a certificate is good an hour before it was made, and no more`() throws {
@@ -81,25 +81,25 @@ import Testing
         let early = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)),
             with: try self.ours.peers(identity: soon))
-        #expect(early.clientFault == nil)
+        #expect(early.clientError == nil)
         let tooEarly = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)),
             with: try self.ours.peers(identity: later))
-        #expect("\(String(describing: tooEarly.clientFault))".contains("not yet valid"))
+        #expect("\(String(describing: tooEarly.clientError))".contains("not yet valid"))
     }
 
     @Test func `a revoked node is refused in both directions`() throws {
         let server = try self.ours.peers(2, revoked: [NodeID(1)])
         let accepting = Handshake(try self.ours.peers(1), as: .client(of: NodeID(2)), with: server)
         #expect(
-            accepting.serverFault
+            accepting.serverError
                 == .insecure(
                     "the other end's certificate is refused: "
                         + "the certificate of node 1 is revoked"))
         let client = try self.ours.peers(1, revoked: [NodeID(2)])
         let connecting = Handshake(
             client, as: .client(of: NodeID(2)), with: try self.ours.peers(2))
-        #expect("\(String(describing: connecting.clientFault))".contains("node 2 is revoked"))
+        #expect("\(String(describing: connecting.clientError))".contains("node 2 is revoked"))
     }
 
     @Test func `a client without a certificate is refused where nodes are expected`() throws {
@@ -107,17 +107,17 @@ import Testing
             trust: .authorities(self.ours.authority.pem.certificatePEM))
         let handshake = Handshake(
             client, as: .clientOfHost("localhost"), with: try self.ours.peers(2))
-        #expect("\(String(describing: handshake.serverFault))".contains("shows no certificate"))
+        #expect("\(String(describing: handshake.serverError))".contains("shows no certificate"))
     }
 
     @Test func `a door's certificate is no node's`() throws {
-        let door = try self.ours.authority.issueDoor(
+        let door = try self.ours.authority.issueServer(
             names: ["127.0.0.1", "localhost"], now: TLSFixture.today)
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(2)),
             with: try self.ours.peers(identity: door))
         #expect(
-            "\(String(describing: handshake.clientFault))".contains("not the certificate of a node")
+            "\(String(describing: handshake.clientError))".contains("not the certificate of a node")
         )
     }
 
@@ -126,23 +126,23 @@ import Testing
         ("::1", true), ("other.example", false), ("127.0.0.2", false), ("edge.example.org", false),
     ])
     func `a door is known by its name or address`(host: String, isKnown: Bool) throws {
-        let certificate = try self.ours.authority.issueDoor(
+        let certificate = try self.ours.authority.issueServer(
             names: ["127.0.0.1", "::1", "localhost", "edge.example"], now: TLSFixture.today)
         let server = try TLSChannelSecurity.doors(certificate: certificate)
         let client = try TLSChannelSecurity.doors(
             trust: .authorities(self.ours.authority.pem.certificatePEM))
         let handshake = Handshake(client, as: .clientOfHost(host), with: server)
-        #expect((handshake.clientFault == nil) == isKnown, "\(handshake.reasons)")
+        #expect((handshake.clientError == nil) == isKnown, "\(handshake.reasons)")
         if isKnown { #expect(try handshake.server.get().peer == .anonymous) }
     }
 
     @Test func `the system's authorities do not vouch for ours`() throws {
-        let certificate = try self.ours.authority.issueDoor(
+        let certificate = try self.ours.authority.issueServer(
             names: ["localhost"], now: TLSFixture.today)
         let server = try TLSChannelSecurity.doors(certificate: certificate)
         let handshake = Handshake(
             try TLSChannelSecurity.doors(), as: .clientOfHost("localhost"), with: server)
-        #expect("\(String(describing: handshake.clientFault))".contains("certificate is refused"))
+        #expect("\(String(describing: handshake.clientError))".contains("certificate is refused"))
     }
 
     @Test(arguments: ["GET / HTTP/1.1\r\nHost: localhost\r\n\r\n", "\u{0}\u{0}\u{0}\u{1}hello"])
@@ -150,9 +150,9 @@ import Testing
         let loop = SteppingLoop()
         let streams = MemoryStream.pair(on: loop, capacity: 65_536)
         let security = try self.ours.peers(1)
-        let result = Box<Result<any SecureChannel, StreamFault>?>(nil)
+        let result = Box<Result<any SecureChannel, StreamError>?>(nil)
         let isDone = loop.run {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try await streams.client.write(Array(text.utf8), by: loop.now + .seconds(1))
             } catch { Issue.record(error) }
             result.value = await Handshake.secure(streams.server, as: .server, security)
@@ -169,7 +169,7 @@ import Testing
         let loop = SteppingLoop()
         let streams = MemoryStream.pair(on: loop, capacity: 65_536)
         let security = try self.ours.peers(1)
-        let result = Box<Result<any SecureChannel, StreamFault>?>(nil)
+        let result = Box<Result<any SecureChannel, StreamError>?>(nil)
         _ = loop.run {
             result.value = await Handshake.secure(streams.server, as: .server, security)
         }
@@ -186,24 +186,24 @@ import Testing
         let handshake = Handshake(
             try self.ours.peers(1), as: .client(of: NodeID(7)),
             with: try self.ours.peers(identity: identity))
-        #expect(handshake.clientFault == nil)
+        #expect(handshake.clientError == nil)
     }
 
     @Test func `texts that are no authority are refused`() throws {
         let node = try self.ours.node(1)
-        #expect(throws: CertificateFault.notAnAuthority) { try CertificateAuthority(node) }
+        #expect(throws: CertificateError.notAnAuthority) { try CertificateAuthority(node) }
         let mixed = CertifiedKey(
             certificatePEM: self.ours.authority.pem.certificatePEM,
             keyPEM: self.theirs.authority.pem.keyPEM)
-        #expect(throws: CertificateFault.keyMismatch) { try CertificateAuthority(mixed) }
+        #expect(throws: CertificateError.keyMismatch) { try CertificateAuthority(mixed) }
         let empty = CertifiedKey(certificatePEM: "", keyPEM: "")
-        #expect(throws: CertificateFault.self) { try CertificateAuthority(empty) }
+        #expect(throws: CertificateError.self) { try CertificateAuthority(empty) }
     }
 
     @Test(arguments: ["", "a,URI:holdfast://x", "a b", "1.2.3.4,IP:5.6.7.8", "a\nb", "é.example"])
     func `a name that could smuggle another in is refused`(name: String) {
-        #expect(throws: CertificateFault.badName(name)) {
-            try self.ours.authority.issueDoor(names: [name], now: TLSFixture.today)
+        #expect(throws: CertificateError.badName(name)) {
+            try self.ours.authority.issueServer(names: [name], now: TLSFixture.today)
         }
     }
 }

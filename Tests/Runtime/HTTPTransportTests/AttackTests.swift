@@ -73,7 +73,7 @@ import Testing
             try await client.send((path.isEmpty ? "" : head) + start)
             let piece = String(repeating: endless, count: 256)
             var sent = 0
-            await #expect(throws: StreamFault.self) {
+            await #expect(throws: StreamError.self) {
                 while sent < 16 << 20 {
                     try await client.send(piece)
                     sent += piece.utf8.count
@@ -111,17 +111,17 @@ import Testing
     }
 
     @Test func `what follows a head that two readers could differ on is never answered`() throws {
-        for fields in [
+        for headers in [
             "Content-Length: 5\r\nTransfer-Encoding: chunked",
             "Content-Length: 5\r\nContent-Length: 6", "Transfer-Encoding: xchunked",
             "X: y\r\n Content-Length: 5", "X: a\nContent-Length: 5",
         ] {
             try serve { client, _, _ in
                 try await client.send(
-                    "POST /echo HTTP/1.1\r\nHost: a\r\n\(fields)\r\n\r\n0\r\n\r\n"
+                    "POST /echo HTTP/1.1\r\nHost: a\r\n\(headers)\r\n\r\n0\r\n\r\n"
                         + "GET /size/9 HTTP/1.1\r\nHost: a\r\n\r\n")
                 let text = try await client.readToEnd()
-                #expect(text.ranges(of: "HTTP/1.1 ").count == 1, "\(fields)")
+                #expect(text.ranges(of: "HTTP/1.1 ").count == 1, "\(headers)")
                 #expect(text.contains("Connection: close\r\n"))
             }
         }

@@ -114,7 +114,7 @@ extension HTTPClient {
             // Lost on the kept connection, then answered on a fresh one.
             let second = try await client.text(.put, "/", endpoint, deadline: soon)
             #expect([first, second] == ["200 ", "200 "])
-            await #expect(throws: HTTPClientFault.connection(.endedEarly)) {
+            await #expect(throws: HTTPClientError.connection(.endedEarly)) {
                 try await client.text(
                     .post, "/", endpoint, body: .bytes([1]), deadline: soon)
             }
@@ -182,17 +182,17 @@ extension HTTPClient {
         struct Broken: Error {}
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
-            await #expect(throws: HTTPClientFault.bodySourceFailed) {
+            await #expect(throws: HTTPClientError.bodySourceFailed) {
                 try await client.text(
                     .put, "/echo", endpoint, body: .stream(length: 3) { throw Broken() },
                     deadline: soon)
             }
-            await #expect(throws: HTTPClientFault.bodyLengthMismatch(stated: 3, given: 4)) {
+            await #expect(throws: HTTPClientError.bodyLengthMismatch(stated: 3, given: 4)) {
                 try await client.text(
                     .put, "/echo", endpoint,
                     body: .stream(length: 3) { [1, 2, 3, 4] }, deadline: soon)
             }
-            await #expect(throws: HTTPClientFault.bodyLengthMismatch(stated: 3, given: 0)) {
+            await #expect(throws: HTTPClientError.bodyLengthMismatch(stated: 3, given: 0)) {
                 try await client.text(
                     .put, "/echo", endpoint, body: .stream(length: 3) { nil }, deadline: soon)
             }
@@ -205,7 +205,7 @@ extension HTTPClient {
             try await exchange.write(Array("half".utf8))
         }
         try converse(responder) { client, endpoint, environment in
-            await #expect(throws: HTTPClientFault.responseTruncated) {
+            await #expect(throws: HTTPClientError.responseTruncated) {
                 try await client.text(
                     .get, "/", endpoint, deadline: environment.now + .seconds(10))
             }
@@ -218,7 +218,7 @@ extension HTTPClient {
             let silent = try environment.listen(
                 on: SocketAddress(host: "memory", port: 9), loop: environment.memoryLoop)
             let start = environment.now
-            await #expect(throws: HTTPClientFault.deadlineExceeded) {
+            await #expect(throws: HTTPClientError.deadlineExceeded) {
                 try await client.text(
                     .get, "/", HTTPEndpoint(silent.address), deadline: start + .seconds(7))
             }
@@ -231,10 +231,10 @@ extension HTTPClient {
         try converse { client, endpoint, environment in
             let soon = environment.now + .seconds(10)
             let nobody = SocketAddress(host: "memory", port: 9)
-            await #expect(throws: HTTPClientFault.connection(.refused(nobody))) {
+            await #expect(throws: HTTPClientError.connection(.refused(nobody))) {
                 try await client.text(.get, "/", HTTPEndpoint(nobody), deadline: soon)
             }
-            await #expect(throws: HTTPClientFault.noSecurity) {
+            await #expect(throws: HTTPClientError.noSecurity) {
                 let secure = HTTPEndpoint(endpoint.address, secureHost: "h")
                 _ = try await client.text(.get, "/", secure, deadline: soon)
             }
@@ -269,7 +269,7 @@ extension HTTPClient {
                 try OutgoingRequest(.get, target: "/", host: "h"), to: endpoint, deadline: soon)
             let second = try await client.send(
                 try OutgoingRequest(.get, target: "/", host: "h"), to: endpoint, deadline: soon)
-            await #expect(throws: HTTPClientFault.deadlineExceeded) {
+            await #expect(throws: HTTPClientError.deadlineExceeded) {
                 try await client.text(
                     .get, "/", endpoint, deadline: environment.now + .seconds(1))
             }

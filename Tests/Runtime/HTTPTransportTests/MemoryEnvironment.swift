@@ -34,9 +34,9 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
 
     func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
-    ) async throws(StreamFault) -> any ByteStream { try self.connectNow(to: address) }
+    ) async throws(StreamError) -> any ByteStream { try self.connectNow(to: address) }
 
-    func connectNow(to address: SocketAddress) throws(StreamFault) -> MemoryStream {
+    func connectNow(to address: SocketAddress) throws(StreamError) -> MemoryStream {
         guard let listener = self.listeners[address.port] else { throw .refused(address) }
         let (client, server) = MemoryStream.pair(self.memoryLoop, capacity: self.capacity)
         self.accepted.append(server)
@@ -46,7 +46,7 @@ final class MemoryEnvironment: Environment, @unchecked Sendable {
 
     func listen(
         on address: SocketAddress, loop: any EventLoop
-    ) throws(StreamFault) -> any Listener {
+    ) throws(StreamError) -> any Listener {
         var bound = address
         if bound.port == 0 {
             self.nextPort += 1
@@ -80,7 +80,7 @@ final class MemoryListener: Listener, @unchecked Sendable {
         self.wakeUp()
     }
 
-    func accept() async throws(StreamFault) -> any ByteStream {
+    func accept() async throws(StreamError) -> any ByteStream {
         while self.waiting.isEmpty {
             if self.isClosed { throw .closed }
             await withUnsafeContinuation { self.wake = $0 }

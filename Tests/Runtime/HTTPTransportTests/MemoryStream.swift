@@ -54,7 +54,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return (a, b)
     }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         if self.isClosed { throw .closed }
         let count = min(buffer.count, self.incoming.bytes.count, self.readLimit)
         guard count > 0 else {
@@ -67,7 +67,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return count
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         let pipe = self.incoming
         try await self.wait(by: deadline) { wake in
             if !pipe.bytes.isEmpty || pipe.isEnded || self.isReset { return false }
@@ -76,7 +76,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         }
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         if self.isClosed { throw .closed }
         if self.isReset || self.peer?.isClosed ?? true { throw .reset }
         var room = self.outgoing.capacity - self.outgoing.bytes.count
@@ -94,7 +94,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
         return taken
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         let pipe = self.outgoing
         try await self.wait(by: deadline) { wake in
             if pipe.bytes.count < pipe.capacity || self.isReset || self.peer?.isClosed ?? true {
@@ -107,7 +107,7 @@ final class MemoryStream: ByteStream, @unchecked Sendable {
 
     private func wait(
         by deadline: Instant, _ register: (@escaping () -> Void) -> Bool
-    ) async throws(StreamFault) {
+    ) async throws(StreamError) {
         if self.isClosed { throw .closed }
         let loop = self.memoryLoop
         let inTime = await withUnsafeContinuation {

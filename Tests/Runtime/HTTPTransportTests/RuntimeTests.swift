@@ -67,22 +67,22 @@ private final class Keeper: HTTPResponder {
 
 @Suite struct RuntimeTests {
     /// A machine that stalls for seconds must not look like a slow peer here.
-    private static let patience = Duration.seconds(300)
+    private static let timeout = Duration.seconds(300)
 
     private static var serverSettings: HTTPServerSettings {
         var settings = HTTPServerSettings()
-        settings.headTimeout = Self.patience
-        settings.idleTimeout = Self.patience
-        settings.handshakeTimeout = Self.patience
-        settings.rateWindow = Self.patience
+        settings.headTimeout = Self.timeout
+        settings.idleTimeout = Self.timeout
+        settings.handshakeTimeout = Self.timeout
+        settings.rateWindow = Self.timeout
         return settings
     }
 
     private static var clientSettings: HTTPClientSettings {
         var settings = HTTPClientSettings()
-        settings.connectTimeout = Self.patience
-        settings.idleTimeout = Self.patience
-        settings.rateWindow = Self.patience
+        settings.connectTimeout = Self.timeout
+        settings.idleTimeout = Self.timeout
+        settings.rateWindow = Self.timeout
         return settings
     }
 
@@ -111,7 +111,7 @@ private final class Keeper: HTTPResponder {
             client.closeUnused()
         }
         await work.finished()
-        await server.drain(by: environment.now + Self.patience)
+        await server.drain(by: environment.now + Self.timeout)
         #expect(server.connectionCount == 0)
         return notes.withLock { $0 }
     }
@@ -129,7 +129,7 @@ private final class Keeper: HTTPResponder {
         environment.stop()
         let authority = try CertificateAuthority.make(cluster: cluster, now: now)
         let door = try TLSChannelSecurity.doors(
-            certificate: try authority.issueDoor(names: ["s3.example"], now: now))
+            certificate: try authority.issueServer(names: ["s3.example"], now: now))
         let client = try TLSChannelSecurity.doors(
             trust: .authorities(authority.pem.certificatePEM))
         let notes = try await self.converseOverSockets(

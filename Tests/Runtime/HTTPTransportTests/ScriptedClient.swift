@@ -61,7 +61,7 @@ struct Responding: HTTPResponder {
 
     func respond(to request: HTTPRequest, _ exchange: HTTPExchange) async {
         do { try await self.act(request, exchange) } catch {
-            guard let status = (error as? HTTPExchangeFault)?.status else { return }
+            guard let status = (error as? HTTPExchangeError)?.status else { return }
             do { try await exchange.respond(OutgoingResponse(status)) } catch {
                 // The connection is gone; the test looks at its other end.
             }

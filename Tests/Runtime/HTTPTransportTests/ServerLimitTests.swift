@@ -61,8 +61,8 @@ import Testing
             do {
                 try await drips
                 Issue.record("the server went on reading")
-            } catch let fault as StreamFault {
-                #expect(fault == .reset)
+            } catch let error as StreamError {
+                #expect(error == .reset)
             }
         }
     }
@@ -170,7 +170,7 @@ import Testing
             let start = environment.now
             async let drained: Void = server.drain(by: start + .seconds(100))
             #expect(try await idle.readToEnd() == "")
-            #expect(throws: StreamFault.refused(address)) {
+            #expect(throws: StreamError.refused(address)) {
                 try environment.connectNow(to: address)
             }
             try await environment.memoryLoop.sleep(for: .seconds(5))

@@ -137,7 +137,7 @@ func serve(
             #expect(try await client.read(until: "ignored").hasPrefix("HTTP/1.1 200 OK\r\n"))
             let chunk = "8000\r\n" + String(repeating: "z", count: 0x8000) + "\r\n"
             var sent = 0
-            await #expect(throws: StreamFault.self) {
+            await #expect(throws: StreamError.self) {
                 while sent < 1000 {
                     try await client.send(chunk)
                     sent += 1
@@ -220,12 +220,12 @@ func serve(
         let responder = Responding { request, exchange in
             try exchange.start(OutgoingResponse(.ok), length: 3)
             if request.head.path.elementsEqual("/more".utf8) {
-                await #expect(throws: HTTPExchangeFault.lengthMismatch(stated: 3, written: 4)) {
+                await #expect(throws: HTTPExchangeError.lengthMismatch(stated: 3, written: 4)) {
                     try await exchange.write(Array("four".utf8))
                 }
             } else {
                 try await exchange.write(Array("2!".utf8))
-                #expect(throws: HTTPExchangeFault.lengthMismatch(stated: 3, written: 2)) {
+                #expect(throws: HTTPExchangeError.lengthMismatch(stated: 3, written: 2)) {
                     try exchange.finish()
                 }
             }
@@ -252,10 +252,10 @@ func serve(
     @Test func `there is one response to a request`() throws {
         let responder = Responding { _, exchange in
             try await exchange.respond(OutgoingResponse(.ok))
-            await #expect(throws: HTTPExchangeFault.outOfOrder) {
+            await #expect(throws: HTTPExchangeError.outOfOrder) {
                 try await exchange.respond(OutgoingResponse(.notFound))
             }
-            await #expect(throws: HTTPExchangeFault.outOfOrder) { try await exchange.write([1]) }
+            await #expect(throws: HTTPExchangeError.outOfOrder) { try await exchange.write([1]) }
         }
         try serve(responder) { client, _, _ in
             try await client.send("GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")

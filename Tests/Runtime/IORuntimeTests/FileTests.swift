@@ -73,7 +73,7 @@ import Testing
             #expect(
                 try files.open("/dev/zero", .read).readDirectly(10, at: 3)
                     == [UInt8](repeating: 0, count: 10))
-            #expect(throws: FileFault.full(path: "/dev/full")) {
+            #expect(throws: FileError.full(path: "/dev/full")) {
                 try files.open("/dev/full", .update).writeBlocks(bytes, at: 0)
             }
         }
@@ -116,26 +116,26 @@ import Testing
         try await Self.inDirectory { files, _ in
             let nothing = try files.contents(of: "/dev/null")
             #expect(nothing == [])
-            #expect(throws: FileFault.self) { try files.contents(of: "/dev/zero", limit: 100) }
+            #expect(throws: FileError.self) { try files.contents(of: "/dev/zero", limit: 100) }
         }
     }
 
     @Test func `faults name the path and the reason`() async throws {
         try await Self.inDirectory { files, directory in
             let path = "\(directory)/none"
-            #expect(throws: FileFault.notFound(path: path)) { try files.open(path, .read) }
-            #expect(throws: FileFault.notFound(path: path)) { try files.remove(path) }
+            #expect(throws: FileError.notFound(path: path)) { try files.open(path, .read) }
+            #expect(throws: FileError.notFound(path: path)) { try files.remove(path) }
             try files.open(path, .create).close()
-            #expect(throws: FileFault.exists(path: path)) { try files.open(path, .create) }
-            #expect(throws: FileFault.system(call: "opendir", path: path, errno: 20)) {
+            #expect(throws: FileError.exists(path: path)) { try files.open(path, .create) }
+            #expect(throws: FileError.system(call: "opendir", path: path, errno: 20)) {
                 try files.list(path)
             }
-            #expect(throws: FileFault.exists(path: path)) { try files.makeDirectory(path) }
+            #expect(throws: FileError.exists(path: path)) { try files.makeDirectory(path) }
             let file = try files.open(path, .read)
-            #expect(throws: FileFault.system(call: "pwritev", path: path, errno: 9)) {
+            #expect(throws: FileError.system(call: "pwritev", path: path, errno: 9)) {
                 try file.write([1], at: 0)
             }
-            #expect(throws: FileFault.full(path: "/dev/full")) {
+            #expect(throws: FileError.full(path: "/dev/full")) {
                 try files.open("/dev/full", .update).write([1], at: 0)
             }
         }

@@ -44,7 +44,7 @@ extension ByteStream {
             }
             switch got {
             case nil: try await self.readable(by: deadline)
-            case 0: throw StreamFault.endedEarly
+            case 0: throw StreamError.endedEarly
             case let count?: bytes += piece.prefix(count)
             }
         }
@@ -83,10 +83,10 @@ func withTemporaryDirectory<Value>(
 }
 
 /// The fault that `body` throws, for comparing.
-func fault<Fault: Error>(
-    _ type: Fault.Type, _ body: () async throws -> Void
-) async -> Fault? {
-    do { try await body() } catch { return error as? Fault }
+func failure<Failure: Error>(
+    _ type: Failure.Type, _ body: () async throws -> Void
+) async -> Failure? {
+    do { try await body() } catch { return error as? Failure }
     return nil
 }
 

@@ -53,7 +53,7 @@ import Testing
 
     @Test func `a program that is not there is not started`() async throws {
         try await withEnvironment { environment in
-            await #expect(throws: ProcessFault.notStarted(program: "/no/such", errno: 2)) {
+            await #expect(throws: ProcessError.notStarted(program: "/no/such", errno: 2)) {
                 _ = try await environment.start(ChildCommand(program: "/no/such"))
             }
         }

@@ -82,7 +82,7 @@ import Testing
             client.finishWriting()
             #expect(try await server.read(3, by: environment.soon) == [1, 2, 3])
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     _ = try await server.read(1, by: environment.soon)
                 } == .endedEarly)
             // The other direction is open still.
@@ -108,13 +108,13 @@ import Testing
             let start = environment.now
             let deadline = start + .milliseconds(20)
             #expect(
-                await fault(StreamFault.self) { try await client.readable(by: deadline) }
+                await failure(StreamError.self) { try await client.readable(by: deadline) }
                     == .deadlineExceeded)
             #expect(environment.now >= deadline)
 
             let bytes = [UInt8](repeating: 7, count: 64 << 20)
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     try await client.write(bytes, by: environment.now + .milliseconds(20))
                 } == .deadlineExceeded)
             server.close()
@@ -123,9 +123,9 @@ import Testing
 
     private static func outcome(
         _ body: () async throws -> [UInt8]
-    ) async -> Result<[UInt8], StreamFault> {
-        do { return .success(try await body()) } catch let fault as StreamFault {
-            return .failure(fault)
+    ) async -> Result<[UInt8], StreamError> {
+        do { return .success(try await body()) } catch let failure as StreamError {
+            return .failure(failure)
         } catch {
             Issue.record(error)
             return .success([])
@@ -144,10 +144,10 @@ import Testing
                 try await server.write([UInt8(round)], by: environment.soon)
                 switch await answer {
                 case .success(let bytes): #expect(bytes == [UInt8(round)])
-                case .failure(let fault):
+                case .failure(let error):
                     // The machine stood still for 40 ms. That is no fault of the stream's; to give
                     // up before the deadline would be, as if an earlier one had not moved.
-                    #expect(fault == .deadlineExceeded)
+                    #expect(error == .deadlineExceeded)
                     #expect(environment.now >= deadline)
                     let late = try await client.read(1, by: environment.soon)
                     #expect(late == [UInt8(round)])
@@ -155,7 +155,7 @@ import Testing
             }
             let deadline = environment.now + .milliseconds(40)
             #expect(
-                await fault(StreamFault.self) { _ = try await client.read(1, by: deadline) }
+                await failure(StreamError.self) { _ = try await client.read(1, by: deadline) }
                     == .deadlineExceeded)
             #expect(environment.now >= deadline)
             server.close()
@@ -167,10 +167,10 @@ import Testing
             let loop = environment.loops[0]
             let (client, server) = try await connectedPair(environment)
             let listener = try environment.listen(on: loopback, loop: loop)
-            async let reader = fault(StreamFault.self) {
+            async let reader = failure(StreamError.self) {
                 try await client.readable(by: environment.soon)
             }
-            async let acceptor = fault(StreamFault.self) { _ = try await listener.accept() }
+            async let acceptor = error(StreamError.self) { _ = try await listener.accept() }
             try await loop.sleep(for: .milliseconds(1))
             client.close()
             client.close()
@@ -178,7 +178,7 @@ import Testing
             let faults = await [reader, acceptor]
             #expect(faults == [.closed, .closed])
             #expect(
-                await fault(StreamFault.self) { _ = try client.writeNow([]) } == .closed)
+                await failure(StreamError.self) { _ = try client.writeNow([]) } == .closed)
             server.close()
         }
     }
@@ -295,7 +295,7 @@ import Testing
             defer { holder.close() }
             let address = SocketAddress(host: "127.86.1.9", port: holder.address.port)
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     _ = try await environment.connect(
                         to: address, on: loop, deadline: environment.soon)
                 } == .refused(address))
@@ -313,7 +313,7 @@ import Testing
             let stranger = RealEnvironment(loopCount: 1)
             defer { stranger.stop() }
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     _ = try stranger.listen(on: listener.address, loop: stranger.loops[0])
                 } == .addressInUse(listener.address))
             listener.close()
@@ -321,7 +321,7 @@ import Testing
             // A child process of another test holds copies of all sockets until it runs its program.
             let deadline = environment.soon
             while true {
-                do throws(StreamFault) {
+                do throws(StreamError) {
                     return try environment.listen(on: listener.address, loop: loop).close()
                 } catch {
                     guard error == .addressInUse(listener.address), environment.now < deadline
@@ -340,12 +340,12 @@ import Testing
             server.close()
             for _ in 0..<2 {
                 #expect(
-                    await fault(StreamFault.self) {
+                    await failure(StreamError.self) {
                         _ = try await client.read(1, by: environment.soon)
                     } == .reset)
             }
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     try await client.write([1], by: environment.soon)
                 } == .reset)
         }
@@ -371,7 +371,7 @@ import Testing
             }
             stopping.stop()
             #expect(
-                await fault(StreamFault.self) {
+                await failure(StreamError.self) {
                     _ = try await client.read(1, by: environment.soon)
                 } == .endedEarly)
         }
@@ -383,7 +383,7 @@ import Testing
             // filter before it, says at once is that machine's affair.
             let address = SocketAddress(host: "192.0.2.1", port: 9)
             let deadline = environment.now + .milliseconds(30)
-            let thrown = await fault(StreamFault.self) {
+            let thrown = await failure(StreamError.self) {
                 _ = try await environment.connect(
                     to: address, on: environment.loops[0], deadline: deadline)
             }

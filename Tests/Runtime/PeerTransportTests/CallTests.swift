@@ -195,7 +195,7 @@ import Testing
     }
 
     private enum CallResultText {
-        static let cancelled = Result<PeerResponse, CallFault>.failure(.cancelled(mayHaveRun: true))
+        static let cancelled = Result<PeerResponse, CallError>.failure(.cancelled(mayHaveRun: true))
     }
 
     @Test func `a refusal arrives with its code and its words`() throws {
@@ -242,7 +242,7 @@ import Testing
     }
 
     private static func overloaded(
-        _ asker: Switchboard, calls: Int, on loop: any EventLoop
+        _ asker: PeerConnections, calls: Int, on loop: any EventLoop
     ) async -> Int {
         await withTaskGroup(of: Bool.self) { group in
             for _ in 0..<calls {

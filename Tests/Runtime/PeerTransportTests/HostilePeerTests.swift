@@ -56,10 +56,10 @@ import Wire
             do {
                 try await channel.write(bytes, by: deadline)
                 while true {
-                    let count = try decoder.fill { room throws(StreamFault) -> Int? in
+                    let count = try decoder.fill { room throws(StreamError) -> Int? in
                         try channel.readNow(into: room)
                     }
-                    if count == 0 { throw StreamFault.endedEarly }
+                    if count == 0 { throw StreamError.endedEarly }
                     while let frame = try decoder.next() {
                         result.withLock { $0.frames.append(frame) }
                     }
@@ -67,7 +67,7 @@ import Wire
                         try await channel.readable(by: loop.now + .milliseconds(100))
                     }
                 }
-            } catch StreamFault.deadlineExceeded {
+            } catch StreamError.deadlineExceeded {
                 return
             } catch {
                 result.withLock { $0.isClosed = true }

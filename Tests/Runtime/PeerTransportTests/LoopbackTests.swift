@@ -15,7 +15,7 @@ import Testing
     /// Two nodes, each with an environment of its own.
     private struct Pair {
         let environments: [RealEnvironment]
-        let switchboards: [Switchboard]
+        let switchboards: [PeerConnections]
 
         init(_ kind: Security, events: @escaping @Sendable (PeerEvent) -> Void = { _ in }) throws {
             let cluster = try #require(ClusterID(bytes: [UInt8](repeating: 7, count: 16)))
@@ -24,7 +24,7 @@ import Testing
                 kind, cluster: cluster, today: environments[0].wallClock)
             self.environments = environments
             self.switchboards = zip(environments, securities).enumerated().map { index, parts in
-                Switchboard(
+                PeerConnections(
                     environment: parts.0, loop: parts.0.loops[0],
                     identity: PeerIdentityCard(
                         node: NodeID(UInt32(index + 1)), cluster: cluster, security: parts.1),

@@ -39,13 +39,13 @@ final class PeerWorld {
         _ number: UInt32, _ answerer: any PeerAnswerer = Answerer.echo,
         identity: PeerIdentity? = nil,
         requiresNode: Bool = true, journal: Journal = Journal(), log: Logger = .silent
-    ) -> Switchboard {
+    ) -> PeerConnections {
         let node = NodeID(number)
         let environment = self.machine(node).environment
         let loop = environment.loops[0]
         let security = ClearChannelSecurity(
             identity: identity ?? .node(node, cluster: self.cluster), requiresNode: requiresNode)
-        let switchboard = Switchboard(
+        let switchboard = PeerConnections(
             environment: environment, loop: loop,
             identity: PeerIdentityCard(node: node, cluster: self.cluster, security: security),
             answerer: answerer, limits: self.limits, metrics: PeerMetrics(journal.metrics),
@@ -55,7 +55,7 @@ final class PeerWorld {
         }
         switchboard.setAddresses(self.addresses)
         loop.spawn {
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try switchboard.listen(on: SocketAddress(host: "10.0.0.\(number)", port: Self.port))
             } catch { journal.add("\(error)", at: environment.now) }
         }
@@ -124,12 +124,12 @@ struct Answerer: PeerAnswerer {
     }
 }
 
-extension Switchboard {
+extension PeerConnections {
     func result(
         _ node: UInt32, _ request: PeerRequest, lane: Lane = .control, within span: Duration,
         on loop: any EventLoop
-    ) async -> Result<PeerResponse, CallFault> {
-        do throws(CallFault) {
+    ) async -> Result<PeerResponse, CallError> {
+        do throws(CallError) {
             return .success(
                 try await self.call(NodeID(node), request, lane: lane, deadline: loop.now + span))
         } catch { return .failure(error) }

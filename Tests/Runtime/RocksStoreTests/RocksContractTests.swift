@@ -1,6 +1,6 @@
 import OrderedStorage
 import RocksStore
-import Support
+import StoreContract
 import Testing
 
 @Suite struct RocksContractTests {

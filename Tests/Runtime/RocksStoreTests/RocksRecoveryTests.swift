@@ -59,7 +59,7 @@ import Testing
         #expect {
             try self.open(path, isLogged: true)
         } throws: { error in
-            guard case StoreFault.corrupt = error else { return false }
+            guard case StoreError.corrupt = error else { return false }
             return true
         }
     }
@@ -146,7 +146,7 @@ import Testing
         #expect {
             try damaged.get(Self.rows, Self.key(1))
         } throws: { error in
-            guard case StoreFault.corrupt = error else { return false }
+            guard case StoreError.corrupt = error else { return false }
             return true
         }
         #expect(damaged.getIfCached(Self.rows, Self.key(1)) == .unknown)

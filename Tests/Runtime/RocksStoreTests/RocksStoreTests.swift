@@ -74,7 +74,7 @@ import Testing
     @Test func `a directory is open once`() throws {
         let path = self.directory.fresh()
         let store = try self.open(path)
-        #expect(throws: StoreFault.self) { try self.open(path) }
+        #expect(throws: StoreError.self) { try self.open(path) }
         store.close()
         try self.open(path).close()
     }
@@ -85,7 +85,7 @@ import Testing
         #expect {
             try self.open(path, families: [Family(index: 0, name: "default")])
         } throws: { error in
-            guard case StoreFault.misuse = error else { return false }
+            guard case StoreError.misuse = error else { return false }
             return true
         }
     }
@@ -103,7 +103,7 @@ import Testing
         #expect {
             try self.open(self.directory.fresh() + "/missing/store")
         } throws: { error in
-            guard case StoreFault.device = error else { return false }
+            guard case StoreError.device = error else { return false }
             return true
         }
     }
@@ -120,7 +120,7 @@ import Testing
     ])
     func `RocksDB's words tell the kind of a fault`(_ words: String, _ kind: String) {
         let seen =
-            switch StoreFault(rocksStatus: words) {
+            switch StoreError(rocksStatus: words) {
             case .device(let said): ("device", said)
             case .corrupt(let said): ("corrupt", said)
             case .full(let said): ("full", said)

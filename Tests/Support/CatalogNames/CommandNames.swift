@@ -44,8 +44,8 @@ extension AnyCommand {
     package static func putPart(_ put: PutPart) -> Self { Self(put) }
     package static func completeUpload(_ complete: CompleteUpload) -> Self { Self(complete) }
     package static func abortUpload(_ abort: AbortUpload) -> Self { Self(abort) }
-    package static func sweepManifest(_ doomed: DoomedManifest) -> Self {
-        Self(SweepManifest(doomed))
+    package static func sweepManifest(_ unreferenced: UnreferencedManifest) -> Self {
+        Self(SweepManifest(unreferenced))
     }
     package static func condemnChunks(_ condemn: CondemnChunks) -> Self { Self(condemn) }
     package static func authoriseDeletions(_ authorise: AuthoriseDeletions) -> Self {

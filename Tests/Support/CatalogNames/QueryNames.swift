@@ -43,8 +43,8 @@ extension AnyQuery {
     package static func abandonedUploads(untouchedSince time: Timestamp, limit: Int) -> Self {
         Self(AbandonedUploadsQuery(untouchedSince: time, limit: limit))
     }
-    package static func doomedManifests(before time: Timestamp, limit: Int) -> Self {
-        Self(DoomedManifestsQuery(before: time, limit: limit))
+    package static func unreferencedManifests(before time: Timestamp, limit: Int) -> Self {
+        Self(UnreferencedManifestsQuery(before: time, limit: limit))
     }
     package static func session(_ session: SessionID) -> Self { Self(SessionQuery(session)) }
     package static var applied: Self { Self(AppliedQuery()) }
@@ -108,8 +108,8 @@ extension CatalogAnswer {
     package static func abandonedUploads(_ answer: [UploadName]) -> Self {
         .found(AnyAnswer(answer, to: AbandonedUploadsQuery.self))
     }
-    package static func doomedManifests(_ answer: [DoomedManifest]) -> Self {
-        .found(AnyAnswer(answer, to: DoomedManifestsQuery.self))
+    package static func unreferencedManifests(_ answer: [UnreferencedManifest]) -> Self {
+        .found(AnyAnswer(answer, to: UnreferencedManifestsQuery.self))
     }
     package static func session(_ answer: Session) -> Self {
         .found(AnyAnswer(answer, to: SessionQuery.self))

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -8,15 +8,15 @@ import Simulation
 import Testing
 
 /// A signed-in user who sends HTTP requests to simulated edges, in virtual time.
-struct APIClient: Sendable {
-    typealias Headers = [(name: String, value: String)]
+package struct APIClient: Sendable {
+    package typealias HeaderList = [(name: String, value: String)]
 
-    let stage: Stage
-    let name: String
-    let token: String
+    package let stage: Stage
+    package let name: String
+    package let token: String
 
     /// Runs a test on a new three-node cluster with two users: the administrator `ada`, and `ben`.
-    static func run(
+    package static func run(
         seed: UInt64 = 1, within span: Duration = .seconds(900),
         _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
     ) throws {
@@ -29,11 +29,11 @@ struct APIClient: Sendable {
     }
 
     /// Creates a user and signs them in.
-    init(_ stage: Stage, _ name: String) async throws {
-        self.init(stage, name, token: try await stage.signIn(try #require(PersonName(name))))
+    package init(_ stage: Stage, _ name: String) async throws {
+        self.init(stage, name, token: try await stage.signIn(try #require(UserName(name))))
     }
 
-    init(_ stage: Stage, _ name: String, token: String) {
+    package init(_ stage: Stage, _ name: String, token: String) {
         self.stage = stage
         self.name = name
         self.token = token
@@ -43,25 +43,25 @@ struct APIClient: Sendable {
     ///
     /// - Parameter headers: An `Authorization` header replaces the session's. An empty one sends none.
     @discardableResult
-    func send(
-        _ method: String, _ target: String, _ headers: Headers = [], body: [UInt8] = [],
+    package func send(
+        _ method: String, _ target: String, _ headers: HeaderList = [], body: [UInt8] = [],
         edge: Int = 0
-    ) async throws -> DoorAnswer {
+    ) async throws -> APIResponse {
         let answer = await self.stage.ask(
-            Method(method), target, body, fields: headers, token: self.token, at: self.stage[edge])
+            Method(method), target, body, headers: headers, token: self.token, at: self.stage[edge])
         return try #require(answer, "no response to \(method) \(target)")
     }
 
     /// Sends a JSON request once and returns the response, whatever its status.
     @discardableResult
-    func send(_ method: String, _ target: String, json: JSONValue) async throws -> DoorAnswer {
+    package func send(_ method: String, _ target: String, json: JSONValue) async throws -> APIResponse {
         try await self.send(
             method, target, [("Content-Type", "application/json")], body: json.bytes)
     }
 
     /// Sends a request that must succeed, and returns the JSON response (`.null` if it has none).
     @discardableResult
-    func call(_ method: String, _ target: String, _ json: JSONValue? = nil) async throws
+    package func call(_ method: String, _ target: String, _ json: JSONValue? = nil) async throws
         -> JSONValue
     {
         let answer =
@@ -74,14 +74,14 @@ struct APIClient: Sendable {
 
     /// Stores a file at `DRIVE/PATH`, percent-encoded, and returns its metadata.
     @discardableResult
-    func put(_ path: String, _ content: String) async throws -> JSONValue {
+    package func put(_ path: String, _ content: String) async throws -> JSONValue {
         let answer = try await self.send("PUT", "/v1/content/\(path)", body: Array(content.utf8))
         try #require(answer.status.rawValue < 300, "PUT \(path): \(answer.text)")
         return try #require(answer.document)
     }
 
     /// Lets virtual time pass.
-    func wait(_ span: Duration) async throws {
+    package func wait(_ span: Duration) async throws {
         try await self.stage.simulator.loop.sleep(for: span)
     }
 }

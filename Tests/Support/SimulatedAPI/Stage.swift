@@ -2,30 +2,32 @@ import Catalog
 import CatalogNames
 import ClusterClient
 import IORuntime
+import MetaNode
 import Node
 import ObjectAccess
 import Primitives
 import SimulatedRuntime
 import Simulation
 import Testing
+import Wire
 
 /// Production nodes (five unless told otherwise) that have joined, a bucket, and a client, for stories told by a test.
-struct Stage: Sendable {
-    let simulator: Simulator
-    let cluster: SimulatedCluster
-    let client: SimulatedClient
+package struct Stage: Sendable {
+    package let simulator: Simulator
+    package let cluster: SimulatedCluster
+    package let client: SimulatedClient
 
-    init(seed: UInt64 = 1, _ settings: SimulatedClusterSettings = SimulatedClusterSettings()) throws
+    package init(seed: UInt64 = 1, _ settings: SimulatedClusterSettings = SimulatedClusterSettings()) throws
     {
         self.simulator = Simulator(seed: seed)
         self.cluster = try SimulatedCluster(self.simulator, settings)
         self.client = SimulatedClient(self.cluster, bucket: try #require(BucketName("photos")))
     }
 
-    subscript(_ index: Int) -> SimulatedNode { self.cluster.machines[index] }
+    package subscript(_ index: Int) -> SimulatedNode { self.cluster.machines[index] }
 
     /// Starts the cluster, makes the bucket, tells the story to its end, and takes the world apart.
-    func tell(
+    package func tell(
         within span: Duration = .seconds(300),
         _ story: @escaping @Sendable (Stage) async throws -> Void
     ) {
@@ -45,33 +47,37 @@ struct Stage: Sendable {
         self.simulator.discard()
     }
 
-    struct Tired: Error { let reason: String }
+    package struct Timeout: Error {
+        let reason: String
+
+        package init(reason: String) { self.reason = reason }
+    }
 
     /// Waits until something holds, for a minute at most.
-    func wait(_ what: String, until holds: (Stage) -> Bool) async throws {
+    package func wait(_ what: String, until holds: (Stage) -> Bool) async throws {
         let end = self.simulator.now + .seconds(60)
         while !holds(self) {
-            guard self.simulator.now < end else { throw Tired(reason: what) }
+            guard self.simulator.now < end else { throw Timeout(reason: what) }
             try await self.simulator.loop.sleep(for: .milliseconds(5))
         }
     }
 
     /// Repeats a request that may be repeated until it succeeds, for a minute at most.
     @discardableResult
-    func succeed<Value>(
+    package func succeed<Value>(
         _ request: (SimulatedClient) async -> SimulatedClient.Answer<Value>
     ) async throws -> Value {
         let end = self.simulator.now + .seconds(60)
         while true {
             let answer = await request(self.client)
             if case .success(let value) = answer { return value }
-            guard self.simulator.now < end else { throw Tired(reason: "\(answer as Any)") }
+            guard self.simulator.now < end else { throw Timeout(reason: "\(answer as Any)") }
             try await self.simulator.loop.sleep(for: .milliseconds(5))
         }
     }
 
     /// Puts objects through one node each and reads each back through every node that runs.
-    func expect(_ objects: [ObjectKey: [UInt8]]) async throws {
+    package func expect(_ objects: [ObjectKey: [UInt8]]) async throws {
         for (key, body) in objects.sorted(by: { $0.key < $1.key }) {
             for machine in self.cluster.running {
                 let found = try await self.succeed { await $0.get(key, through: machine) }
@@ -80,49 +86,65 @@ struct Stage: Sendable {
         }
     }
 
-    /// Creates a person with a drive. Returns the group that has both.
-    func add(
-        _ person: PersonName, isAdministrator: Bool = false, password: PasswordRecord? = nil,
+    /// Creates a user with a drive. Returns the group that has both.
+    package func add(
+        _ user: UserName, isAdministrator: Bool = false, password: PasswordRecord? = nil,
         quotaBytes: UInt64? = nil
     ) async throws -> GroupID {
         let (key, group) = try await self.succeed {
-            await $0.ask(self[0]) { access, _, deadline throws(AccessFault) in
+            await $0.ask(self[0]) { access, _, deadline throws(AccessError) in
                 let cluster = access.metadata.cluster
-                return try await access.metadata.asking { () throws(ClusterFault) in
+                return try await access.metadata.asking { () throws(ClusterError) in
                     (
-                        try await cluster.makeBucketKey(for: person.drive, deadline: deadline),
-                        try await cluster.owner(of: person.slot, deadline: deadline)
+                        try await cluster.makeBucketKey(for: user.drive, deadline: deadline),
+                        try await cluster.owner(of: user.slot, deadline: deadline)
                     )
                 }
             }
         }
-        let create = CreatePerson(
-            name: person, isAdministrator: isAdministrator, password: password,
+        let create = CreateUser(
+            name: user, isAdministrator: isAdministrator, password: password,
             wrappedKey: key.bytes, quotaBytes: quotaBytes)
         let created = try await self.decide(AnyCommand(create), in: group)
-        #expect(created == CommandResult(CreatePerson.Outcome.personCreated))
+        #expect(created == CommandResult(CreateUser.Outcome.userCreated))
         return group
     }
 
-    func node(_ index: Int) throws -> Node { try #require(self.cluster.node(on: self[index])) }
+    /// Submits a command to the leader of a group, and returns its result.
+    package func decide(
+        _ operation: CatalogOperation, in group: GroupID
+    ) async throws -> CommandResult {
+        let machine = try #require(await self.cluster.leader(of: group))
+        let meta = try #require(self.cluster.node(on: machine)?.meta)
+        let command = CatalogCommand(operation: operation).encoded
+        let answer = await self.cluster.ask(machine) {
+            await meta.propose(ProposeRequest(group: group, commands: [command]))
+        }
+        guard case .applied(_, let results) = answer ?? nil, let result = results.first else {
+            throw Timeout(reason: "\(operation) is not decided")
+        }
+        return result
+    }
+
+    package func node(_ index: Int) throws -> Node { try #require(self.cluster.node(on: self[index])) }
 
     /// The machine that leads the bucket's group.
-    func leader() async throws -> SimulatedNode {
+    package func leader() async throws -> SimulatedNode {
         let group = try #require(
             try self.node(0).cluster.group(owning: self.client.bucket.slot))
         return try #require(await self.cluster.leader(of: group))
     }
 
     /// All machines but one.
-    func others(than machine: SimulatedNode) -> [SimulatedNode] {
+    package func others(than machine: SimulatedNode) -> [SimulatedNode] {
         self.cluster.machines.filter { $0 !== machine }
     }
 }
 
-func key(_ text: String) throws -> ObjectKey { try #require(ObjectKey(text)) }
+package func key(_ text: String) throws -> ObjectKey { try #require(ObjectKey(text)) }
 
 /// Bytes that differ from those of every other seed.
-func bytes(_ count: Int, _ seed: UInt64 = 1) -> [UInt8] {
+package func bytes(_ count: Int, _ seed: UInt64 = 1) -> [UInt8] {
     var generator = SeededGenerator(seed: seed)
     return generator.bytes(count)
 }

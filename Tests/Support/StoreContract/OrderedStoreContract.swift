@@ -160,7 +160,7 @@ extension OrderedStoreContract {
     func expectMisuse(
         _ what: String, line: UInt = #line, _ call: () throws -> Void
     ) throws {
-        do { try call() } catch StoreFault.misuse { return }
+        do { try call() } catch StoreError.misuse { return }
         throw BrokenPromise(description: "\(what) was not refused as misuse (line \(line))")
     }
 }

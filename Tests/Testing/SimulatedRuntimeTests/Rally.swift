@@ -84,7 +84,7 @@ private actor Player {
         self.environment = node.environment
         self.loop = loop
         self.family = families[0]
-        self.store = try await node.environment.blocking(.disk) { () throws(StoreFault) in
+        self.store = try await node.environment.blocking(.disk) { () throws(StoreError) in
             try SimulatedStoreFactory(node).open(
                 "/store", StoreOptions(families: families, isLogged: true))
         }
@@ -110,8 +110,8 @@ private actor Player {
 
     private func count() async -> Int {
         let (store, family) = (self.store, self.family)
-        let result: Result<Int, StoreFault> = await self.environment.blocking(.log) {
-            do throws(StoreFault) {
+        let result: Result<Int, StoreError> = await self.environment.blocking(.log) {
+            do throws(StoreError) {
                 let count = Int(try store.get(family, [])?.first ?? 0) + 1
                 var batch = WriteBatch()
                 batch.put(family, [], [UInt8(count % 256)])

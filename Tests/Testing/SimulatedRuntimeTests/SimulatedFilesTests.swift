@@ -15,7 +15,7 @@ private struct Machine {
         self.node = self.simulator.makeNode("a", host: "10.0.0.1", capacityBytes: capacityBytes)
     }
 
-    func make(_ path: String, _ bytes: [UInt8], isSynced: Bool) throws(FileFault) {
+    func make(_ path: String, _ bytes: [UInt8], isSynced: Bool) throws(FileError) {
         let file = try self.files.open(path, .openOrCreate)
         try file.write(bytes, at: 0)
         if isSynced { try file.sync() }
@@ -23,7 +23,7 @@ private struct Machine {
     }
 
     /// The bytes of a file, or nil where it is not.
-    func bytes(_ path: String) throws(FileFault) -> [UInt8]? {
+    func bytes(_ path: String) throws(FileError) -> [UInt8]? {
         try self.files.status(path) == nil ? nil : try self.files.contents(of: path)
     }
 
@@ -38,8 +38,8 @@ private struct Machine {
     }
 }
 
-private func expect<Fault: Error & Equatable>(
-    _ fault: Fault, sourceLocation: SourceLocation = #_sourceLocation, _ call: () throws -> Void
+private func expect<Failure: Error & Equatable>(
+    _ fault: Failure, sourceLocation: SourceLocation = #_sourceLocation, _ call: () throws -> Void
 ) {
     #expect(throws: fault, sourceLocation: sourceLocation, performing: call)
 }
@@ -130,7 +130,7 @@ struct SimulatedFilesTests {
         try machine.files.replace("/f", with: old)
         // The power goes at every point of the second replacement.
         machine.node.die(.powerCut, afterDiskOperations: Int(seed % 12))
-        do throws(FileFault) { try machine.files.replace("/f", with: new) } catch {
+        do throws(FileError) { try machine.files.replace("/f", with: new) } catch {
             #expect(!machine.node.isRunning)
         }
         if machine.node.isRunning { machine.node.powerCut() }
@@ -158,10 +158,10 @@ struct SimulatedFilesTests {
         let file = try machine.files.open("/f", .update)
         let files = machine.files
         machine.kill()
-        expect(FileFault.system(call: "pwrite", path: "/f", errno: 5)) {
+        expect(FileError.system(call: "pwrite", path: "/f", errno: 5)) {
             try file.write([9], at: 0)
         }
-        expect(FileFault.system(call: "unlink", path: "/f", errno: 5)) { try files.remove("/f") }
+        expect(FileError.system(call: "unlink", path: "/f", errno: 5)) { try files.remove("/f") }
         #expect(try machine.bytes("/f") == [1])
     }
 
@@ -196,11 +196,11 @@ struct SimulatedFilesTests {
     @Test func `a full disk takes what fits and says so, and removing makes room`() throws {
         let machine = Machine(capacityBytes: 16 * 4096)
         let file = try machine.files.open("/f", .create)
-        expect(FileFault.full(path: "/f")) {
+        expect(FileError.full(path: "/f")) {
             try file.write([UInt8](repeating: 1, count: 20 * 4096), at: 0)
         }
         #expect(try machine.files.space("/").freeBytes == 0)
-        expect(FileFault.full(path: "/g")) { _ = try machine.files.open("/g", .create) }
+        expect(FileError.full(path: "/g")) { _ = try machine.files.open("/g", .create) }
         try machine.files.remove("/f")
         #expect(try machine.files.space("/").freeBytes == 0, "an open file keeps its room")
         file.close()
@@ -219,7 +219,7 @@ struct SimulatedFilesTests {
         #expect(try machine.files.space("/").freeBytes == 34 * 4096)
         #expect(try file.read(2, at: 4095) == [7, 0])
         #expect(try file.read(2, at: 3 * 4096 - 1) == [0, 7])
-        expect(FileFault.full(path: "/f")) { try file.preallocate(0..<128 * 4096) }
+        expect(FileError.full(path: "/f")) { try file.preallocate(0..<128 * 4096) }
         try file.truncate(to: 5)
         #expect(try file.read(100, at: 0) == [7, 7, 7, 7, 7])
         try file.truncate(to: 10)
@@ -235,7 +235,7 @@ struct SimulatedFilesTests {
             let file = try machine.files.open("/f", .update)
             try file.write([2], at: 0)
             machine.node.disk.failingSync = 0
-            expect(FileFault.system(call: "fdatasync", path: "/f", errno: 5)) { try file.sync() }
+            expect(FileError.system(call: "fdatasync", path: "/f", errno: 5)) { try file.sync() }
             try file.sync()
             #expect(try file.read(1, at: 0) == [2])
             let onDevice = try file.readDirectly(1, at: 0)

@@ -10,7 +10,7 @@ private func serveEcho(_ world: World) {
     let environment = world[1].environment
     let loop = environment.simulatedLoops[0]
     loop.spawn {
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let listener = try environment.listen(on: serverAddress, loop: loop)
             while true {
                 let stream = try await listener.accept()
@@ -23,7 +23,7 @@ private func serveEcho(_ world: World) {
 }
 
 private func echo(_ stream: any ByteStream, _ environment: SimulatedEnvironment) async {
-    do throws(StreamFault) {
+    do throws(StreamError) {
         while true {
             let bytes = try await stream.readSome(by: environment.after(.seconds(100)))
             if bytes.isEmpty { break }
@@ -39,7 +39,7 @@ private func echo(_ stream: any ByteStream, _ environment: SimulatedEnvironment)
 /// Connects from machine a to the echo, having waited until it listens.
 private func connect(
     _ environment: SimulatedEnvironment, within span: Duration = .seconds(10)
-) async throws(StreamFault) -> any ByteStream {
+) async throws(StreamError) -> any ByteStream {
     try? await environment.firstLoop.sleep(for: .milliseconds(10))
     return try await environment.connect(
         to: serverAddress, on: environment.firstLoop, deadline: environment.after(span))
@@ -93,7 +93,7 @@ struct SimulatedNetworkTests {
             try? await server.firstLoop.sleep(for: .seconds(50))
         }
         world.run { environment in
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 let stream = try await connect(environment)
                 let bytes = [UInt8](repeating: 7, count: 8_000)
                 let taken = [1, 2].map { _ in
@@ -112,7 +112,7 @@ struct SimulatedNetworkTests {
         let world = World()
         let notes = Notes()
         world.run { environment in
-            do throws(StreamFault) { _ = try await connect(environment) } catch {
+            do throws(StreamError) { _ = try await connect(environment) } catch {
                 notes.add("\(error == .refused(serverAddress))")
             }
         }
@@ -124,7 +124,7 @@ struct SimulatedNetworkTests {
         let notes = Notes()
         let address = SocketAddress(host: "10.9.9.9", port: 1)
         world.run { environment in
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 _ = try await environment.connect(
                     to: address, on: environment.firstLoop,
                     deadline: environment.after(.seconds(1)))
@@ -143,13 +143,13 @@ struct SimulatedNetworkTests {
             let rest = try await stream.readAll(by: environment.after(.seconds(5)))
             notes.add("end after \(rest.count)")
             try await stream.write([1], by: environment.after(.seconds(5)))
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try? await environment.firstLoop.sleep(for: .seconds(1))
                 try await stream.write([2], by: environment.after(.seconds(5)))
             } catch { notes.add("\(error)") }
             _ = try await connect(environment)
         }
-        #expect(notes.lines == ["end after 0", "reset", "\(StreamFault.refused(serverAddress))"])
+        #expect(notes.lines == ["end after 0", "reset", "\(StreamError.refused(serverAddress))"])
     }
 
     @Test func `a machine without power is silent and its next start resets`() {
@@ -160,7 +160,7 @@ struct SimulatedNetworkTests {
             let stream = try await connect(environment)
             peer.powerCut()
             try await stream.write([1], by: environment.after(.seconds(5)))
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try await stream.readable(by: environment.after(.seconds(5)))
             } catch { notes.add("\(error)") }
             peer.restart()
@@ -177,10 +177,10 @@ struct SimulatedNetworkTests {
             let stream = try await connect(environment)
             network.partition([world[0]], from: [world[1]])
             try await stream.write([5, 6], by: environment.after(.seconds(1)))
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 try await stream.readable(by: environment.after(.seconds(60)))
             } catch { notes.add("\(error)") }
-            do throws(StreamFault) {
+            do throws(StreamError) {
                 _ = try await connect(environment, within: .seconds(20))
             } catch { notes.add("connect: \(error)") }
             network.heal()

@@ -1,7 +1,7 @@
 import IORuntime
 import OrderedStorage
 import SimulatedRuntime
-import Support
+import StoreContract
 import Synchronization
 import Testing
 

@@ -107,7 +107,7 @@ struct SimulatedStoreTests {
             do {
                 let again = try open(world[0], "/torn", isLogged: false)
                 found.insert("\(try lastBatch(again))")
-            } catch StoreFault.corrupt { found.insert("corrupt") }
+            } catch StoreError.corrupt { found.insert("corrupt") }
         }
         #expect(found == ["100", "corrupt"])
     }
@@ -121,7 +121,7 @@ struct SimulatedStoreTests {
         do {
             _ = try open(node, "/copy", isLogged: false)
             Issue.record("a damaged checkpoint was opened")
-        } catch StoreFault.corrupt {}
+        } catch StoreError.corrupt {}
     }
 
     @Test func `a checkpoint has these bytes`() throws {
@@ -165,7 +165,7 @@ struct SimulatedStoreTests {
             try file.write(bytes, at: 0)
             file.close()
             do { _ = try open(node, "/m\(round)", isLogged: false) } catch {
-                guard case StoreFault.corrupt = error else {
+                guard case StoreError.corrupt = error else {
                     Issue.record("\(error)")
                     return
                 }
@@ -177,12 +177,12 @@ struct SimulatedStoreTests {
     @Test func `a store is open once, and fails for good with its first failed sync`() throws {
         let node = World(nodes: 1)[0]
         let store = try open(node, "/raft", isLogged: true)
-        #expect(throws: StoreFault.self) { _ = try open(node, "/raft", isLogged: true) }
+        #expect(throws: StoreError.self) { _ = try open(node, "/raft", isLogged: true) }
         node.disk.failingSync = 0
-        #expect(throws: StoreFault.device("sync failed (EIO)")) {
+        #expect(throws: StoreError.device("sync failed (EIO)")) {
             try count(store, 1...1, .synced)
         }
-        #expect(throws: StoreFault.device("a write failed (EIO)")) {
+        #expect(throws: StoreError.device("a write failed (EIO)")) {
             try count(store, 1...1, .synced)
         }
     }
@@ -194,7 +194,7 @@ struct SimulatedStoreTests {
         var batch = WriteBatch()
         batch.put(families[0], [1], [UInt8](repeating: 0, count: 10_000))
         try store.write(batch, .synced)
-        #expect(throws: StoreFault.full("10001 bytes do not fit")) {
+        #expect(throws: StoreError.full("10001 bytes do not fit")) {
             try store.write(batch, .synced)
         }
         var removal = WriteBatch()

@@ -5,7 +5,7 @@ import Testing
 
 struct StepWatchTests {
     /// Makes a file, fills it, syncs it, and gives a part back: four steps and a write.
-    private static func work(_ files: any FileSystem) throws(FileFault) {
+    private static func work(_ files: any FileSystem) throws(FileError) {
         let file = try files.open("/file", .create)
         defer { file.close() }
         try file.write([UInt8](repeating: 7, count: 8192), at: 0)
@@ -34,7 +34,7 @@ struct StepWatchTests {
         let node = simulator.makeNode("a", host: "10.0.0.1")
         let watch = simulator.watchSteps(
             of: [node], until: StepWatch.Death(beforeStep: step, .killed))
-        #expect(throws: FileFault.self) { try Self.work(node.environment.files) }
+        #expect(throws: FileError.self) { try Self.work(node.environment.files) }
         #expect(!node.isRunning)
         #expect(watch.interrupted?.step == Self.wanted[step - 1])
         #expect(watch.count == step)

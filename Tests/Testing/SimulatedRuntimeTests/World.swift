@@ -46,11 +46,11 @@ final class Notes: @unchecked Sendable {
 
 extension ByteStream {
     /// Reads once, waiting as long as needed; empty at the end of the stream.
-    func readSome(by deadline: Instant) async throws(StreamFault) -> [UInt8] {
+    func readSome(by deadline: Instant) async throws(StreamError) -> [UInt8] {
         while true {
             var buffer = [UInt8](repeating: 0, count: 65_536)
-            let result: Result<Int?, StreamFault> = buffer.withUnsafeMutableBytes { bytes in
-                do throws(StreamFault) { return .success(try self.readNow(into: bytes)) } catch {
+            let result: Result<Int?, StreamError> = buffer.withUnsafeMutableBytes { bytes in
+                do throws(StreamError) { return .success(try self.readNow(into: bytes)) } catch {
                     return .failure(error)
                 }
             }
@@ -60,7 +60,7 @@ extension ByteStream {
     }
 
     /// Reads to the end of the stream.
-    func readAll(by deadline: Instant) async throws(StreamFault) -> [UInt8] {
+    func readAll(by deadline: Instant) async throws(StreamError) -> [UInt8] {
         var bytes: [UInt8] = []
         while true {
             let part = try await self.readSome(by: deadline)

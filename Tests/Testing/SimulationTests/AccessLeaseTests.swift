@@ -25,7 +25,7 @@ import Testing
                 }
                 if let isValid { return isValid }
                 try await loop.sleep(for: deadline - loop.now)
-                throw AccessFault.unavailable("no leader")
+                throw AccessError.unavailable("no leader")
             }
             do { try await test(lease, credential, loop) } catch { Issue.record(error) }
         }
@@ -50,7 +50,7 @@ import Testing
             for isValid in [false, true] {
                 credential.state.withLock { $0.isValid = isValid }
                 try await loop.sleep(for: AccessLease.period)
-                await #expect(throws: AccessFault.forbidden) { try await lease.validate() }
+                await #expect(throws: AccessError.forbidden) { try await lease.validate() }
             }
         }
     }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import DriveAccess
 import IORuntime
@@ -49,11 +50,11 @@ struct CopyStoryTests {
         quotaBytes: UInt64?, _ story: @escaping @Sendable (CopyStory) async throws -> Void
     ) throws {
         var settings = SimulatedClusterSettings()
-        let people = try ["ada", "bob"].map { try #require(PersonName($0)) }
-        settings.buckets += people.map(\.drive)
+        let users = try ["ada", "bob"].map { try #require(UserName($0)) }
+        settings.buckets += users.map(\.drive)
         try Stage(seed: 311, settings).tell { stage in
             try await story(
-                try await CopyStory(stage, ada: people[0], bob: people[1], quotaBytes: quotaBytes))
+                try await CopyStory(stage, ada: users[0], bob: users[1], quotaBytes: quotaBytes))
         }
     }
 }
@@ -61,11 +62,11 @@ struct CopyStoryTests {
 /// Ada has the folder `plans` with ten files of 10,000 bytes, and bob may do everything in her drive.
 private struct CopyStory: Sendable {
     let stage: Stage
-    let ada: PersonName
-    let bob: PersonName
+    let ada: UserName
+    let bob: UserName
     private let plans = ItemPath(["plans"].compactMap { ItemName($0) })
 
-    init(_ stage: Stage, ada: PersonName, bob: PersonName, quotaBytes: UInt64?) async throws {
+    init(_ stage: Stage, ada: UserName, bob: UserName, quotaBytes: UInt64?) async throws {
         self.stage = stage
         self.ada = ada
         self.bob = bob
@@ -77,19 +78,19 @@ private struct CopyStory: Sendable {
                 ItemPath(self.plans.names + [name]), bytes(10_000, UInt64(count)), in: ada, by: ada)
         }
         let share = SetGrant(.manager, to: bob, on: ItemPath([]), in: ada.drive, by: ada)
-        _ = try await self.ask { (drives, _, deadline) throws(DriveFault) in
+        _ = try await self.ask { (drives, _, deadline) throws(DriveError) in
             try await drives.change(share, deadline: deadline)
         }
     }
 
     private func ask<Value: Sendable>(
         _ work:
-            @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws(DriveFault) ->
+            @escaping @Sendable (DriveAccess, any EventLoop, Instant) async throws(DriveError) ->
             Value
     ) async throws -> Value {
         try await self.stage.succeed {
-            await $0.ask(self.stage[1]) { access, loop, deadline throws(AccessFault) in
-                do throws(DriveFault) {
+            await $0.ask(self.stage[1]) { access, loop, deadline throws(AccessError) in
+                do throws(DriveError) {
                     return try await work(DriveAccess(access), loop, deadline)
                 } catch { throw .unavailable("\(error)") }
             }
@@ -97,12 +98,12 @@ private struct CopyStory: Sendable {
     }
 
     private func put(
-        _ path: ItemPath, _ body: [UInt8], in owner: PersonName, by person: PersonName
+        _ path: ItemPath, _ body: [UInt8], in owner: UserName, by user: UserName
     ) async throws {
-        var upload = DriveAccess.Upload(to: path, in: owner.drive, by: person)
+        var upload = DriveAccess.Upload(to: path, in: owner.drive, by: user)
         upload.makesFolders = true
         let wanted = upload
-        _ = try await self.ask { (drives, loop, deadline) throws(DriveFault) in
+        _ = try await self.ask { (drives, loop, deadline) throws(DriveError) in
             try await drives.store(BytesSource(body), wanted, on: loop, deadline: deadline)
         }
     }
@@ -111,8 +112,8 @@ private struct CopyStory: Sendable {
     func transfer(isMove: Bool) async throws -> DriveRefusal? {
         let copy = DriveAccess.Copy(
             self.plans, in: self.ada.drive, to: self.plans, in: self.bob.drive, by: self.bob)
-        return try await self.ask { (drives, loop, _) throws(DriveFault) -> DriveRefusal? in
-            do throws(DriveFault) {
+        return try await self.ask { (drives, loop, _) throws(DriveError) -> DriveRefusal? in
+            do throws(DriveError) {
                 _ =
                     isMove
                     ? try await drives.move(copy, on: loop, stepTimeout: .seconds(30))
@@ -135,23 +136,23 @@ private struct CopyStory: Sendable {
             ItemPath(self.plans.names + [name]), Array("mine".utf8), in: self.bob, by: self.bob)
     }
 
-    func children(of folder: ItemPath, in owner: PersonName) async throws -> [String] {
-        try await self.ask { (drives, _, deadline) throws(DriveFault) in
+    func children(of folder: ItemPath, in owner: UserName) async throws -> [String] {
+        try await self.ask { (drives, _, deadline) throws(DriveError) in
             try await drives.ask(
                 ChildrenQuery(of: folder, in: owner.drive, for: owner), deadline: deadline
             ).children.map(\.name.description)
         }
     }
 
-    func use(of person: PersonName) async throws -> DriveUse {
-        try await self.ask { (drives, _, deadline) throws(DriveFault) in
-            try await drives.ask(DriveQuery(person.drive, for: person), deadline: deadline)
+    func use(of user: UserName) async throws -> DriveUse {
+        try await self.ask { (drives, _, deadline) throws(DriveError) in
+            try await drives.ask(DriveQuery(user.drive, for: user), deadline: deadline)
         }
     }
 
     /// What was deleted from the drive of bob.
     func trash() async throws -> [Item] {
-        try await self.ask { (drives, _, deadline) throws(DriveFault) in
+        try await self.ask { (drives, _, deadline) throws(DriveError) in
             try await drives.ask(
                 TrashQuery(of: self.bob.drive, for: self.bob), deadline: deadline
             ).items.map(\.item)

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -206,9 +207,9 @@ struct DamageStoryTests {
                     batch.delete(RaftLogTables.hard, RaftLogTables.key(GroupID(1)))
                 }
                 try await stage.wait("the start is refused") {
-                    $0.cluster.startFault(on: $0[2]) != nil
+                    $0.cluster.startError(on: $0[2]) != nil
                 }
-                let fault = try #require(stage.cluster.startFault(on: stage[2]))
+                let fault = try #require(stage.cluster.startError(on: stage[2]))
                 guard case .damaged = fault else {
                     Issue.record(fault)
                     return
@@ -238,17 +239,17 @@ struct DamageStoryTests {
                 }
                 // By its leader, or by its own state, if that has later entries on the disk.
                 try await stage.wait("it is found out") { _ in
-                    machine.terminations.count == 1 || stage.cluster.startFault(on: machine) != nil
+                    machine.terminations.count == 1 || stage.cluster.startError(on: machine) != nil
                 }
                 if !machine.terminations.isEmpty {
                     #expect(machine.terminations.map(\.status) == [MetaSettings.forgottenStatus])
                     stage.cluster.restart(machine)
                 }
                 try await stage.wait("the start is refused") {
-                    $0.cluster.startFault(on: machine) != nil
+                    $0.cluster.startError(on: machine) != nil
                 }
-                guard case .damaged? = stage.cluster.startFault(on: machine) else {
-                    Issue.record("\(stage.cluster.startFault(on: machine) as Any)")
+                guard case .damaged? = stage.cluster.startError(on: machine) else {
+                    Issue.record("\(stage.cluster.startError(on: machine) as Any)")
                     return
                 }
                 try await stage.expect(try await load.end())
@@ -305,10 +306,10 @@ struct DamageStoryTests {
                 try await stage.wait("the process ends") { _ in machine.terminations.count == 2 }
                 stage.cluster.restart(machine)
                 try await stage.wait("the start is refused") {
-                    $0.cluster.startFault(on: machine) != nil
+                    $0.cluster.startError(on: machine) != nil
                 }
-                guard case .diskFailing? = stage.cluster.startFault(on: machine) else {
-                    Issue.record("\(stage.cluster.startFault(on: machine) as Any)")
+                guard case .diskFailing? = stage.cluster.startError(on: machine) else {
+                    Issue.record("\(stage.cluster.startError(on: machine) as Any)")
                     return
                 }
                 try await stage.expect(try await load.end())

@@ -1,6 +1,7 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
-import Documents
+import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -9,12 +10,12 @@ import Simulation
 import Synchronization
 import Testing
 
-/// A person's devices, which speak WebDAV with the edges of a cluster.
+/// A user's devices, which speak WebDAV with the edges of a cluster.
 final class DeviceStage: Sendable {
-    typealias RequestFields = [(name: String, value: String)]
+    typealias RequestHeaders = [(name: String, value: String)]
 
     static let files = "/remote.php/dav/files/ada"
-    private static let mostTries = 200
+    private static let maxTries = 200
 
     let stage: Stage
     private let token: String
@@ -26,11 +27,11 @@ final class DeviceStage: Sendable {
     static func tell(
         seed: UInt64, _ story: @escaping @Sendable (DeviceStage) async throws -> Void
     ) throws {
-        let person = try #require(PersonName("ada"))
+        let user = try #require(UserName("ada"))
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(person.drive)
+        settings.buckets.append(user.drive)
         try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
-            try await story(DeviceStage(stage, token: try await stage.signIn(person), seed: seed))
+            try await story(DeviceStage(stage, token: try await stage.signIn(user), seed: seed))
         }
     }
 
@@ -55,11 +56,11 @@ final class DeviceStage: Sendable {
     ///
     /// - Parameter machine: nil: any that runs.
     func send(
-        _ method: String, _ target: String, _ fields: RequestFields = [], body: [UInt8] = [],
+        _ method: String, _ target: String, _ headers: RequestHeaders = [], body: [UInt8] = [],
         at machine: SimulatedNode? = nil
-    ) async throws -> DoorAnswer? {
+    ) async throws -> APIResponse? {
         let answer = await self.stage.ask(
-            Method(method), target, body, fields: fields, token: self.token,
+            Method(method), target, body, headers: headers, token: self.token,
             at: try machine ?? self.pick(self.stage.cluster.running))
         // Only a cluster that is busy or lacks a leader may fail.
         guard let answer, answer.status != .unavailable else { return nil }
@@ -70,16 +71,16 @@ final class DeviceStage: Sendable {
     /// Repeats a request until its outcome is known.
     @discardableResult
     func insist(
-        _ method: String, _ target: String, _ fields: RequestFields = [], body: [UInt8] = [],
+        _ method: String, _ target: String, _ headers: RequestHeaders = [], body: [UInt8] = [],
         at machine: SimulatedNode? = nil
-    ) async throws -> DoorAnswer {
-        for _ in 0..<Self.mostTries {
-            if let answer = try await self.send(method, target, fields, body: body, at: machine) {
+    ) async throws -> APIResponse {
+        for _ in 0..<Self.maxTries {
+            if let answer = try await self.send(method, target, headers, body: body, at: machine) {
                 return answer
             }
             try await self.pause(.milliseconds(50))
         }
-        throw Stage.Tired(reason: "\(method) \(target)")
+        throw Stage.Timeout(reason: "\(method) \(target)")
     }
 
     /// The tags of a folder and of the items in it, by their URLs. Nil if the folder is gone.
@@ -133,7 +134,7 @@ final class DeviceStage: Sendable {
     }
 
     private func leader() async throws -> SimulatedNode? {
-        let slot = try #require(PersonName("ada")).slot
+        let slot = try #require(UserName("ada")).slot
         guard let group = await self.stage.cluster.groupTable()?.group(owning: slot) else {
             return nil
         }

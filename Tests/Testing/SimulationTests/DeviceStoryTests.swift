@@ -1,3 +1,4 @@
+import SimulatedAPI
 import HTTPSyntax
 import Primitives
 import SimulatedRuntime
@@ -18,7 +19,7 @@ struct DeviceStoryTests {
                 for number in 0..<50 {
                     let line = "\(device).\(number)"
                     let read = try await devices.insist("GET", Self.notes)
-                    let tag = try #require(read.fields.text("etag"))
+                    let tag = try #require(read.headers.text("etag"))
                     edits.noteRead(read.text, under: tag)
                     let answer = try await devices.send(
                         "PUT", Self.notes, [("If-Match", tag)], body: read.body + "\n\(line)".utf8)
@@ -35,7 +36,7 @@ struct DeviceStoryTests {
         try DeviceStage.tell(seed: seed) { devices in
             try await devices.whileMachinesCrash(devices: 1) { _ in
                 var journal = TagJournal()
-                var mostItems = 0
+                var maxItems = 0
                 for round in 0..<40 {
                     // A run of the device crosses the changes. The next one must make up for that.
                     let before = journal
@@ -44,9 +45,9 @@ struct DeviceStoryTests {
                     journal = try await crossed.updated(through: devices)
                     let whole = try await TagJournal().updated(through: devices)
                     try #require(journal == whole, "round \(round)")
-                    mostItems = max(mostItems, whole.tags.count)
+                    maxItems = max(maxItems, whole.tags.count)
                 }
-                #expect(mostItems > 10, "the tree stays too small to hide a change")
+                #expect(maxItems > 10, "the tree stays too small to hide a change")
             }
         }
     }
@@ -97,13 +98,13 @@ struct DeviceStoryTests {
     @Test func `a lock outlives the edge that granted it, and ends at its time`() throws {
         try DeviceStage.tell(seed: 371) { devices in
             let machines = devices.stage.cluster.machines
-            func statusesOfWrites(_ fields: DeviceStage.RequestFields = []) async throws -> Set<
+            func statusesOfWrites(_ headers: DeviceStage.RequestHeaders = []) async throws -> Set<
                 Status
             > {
                 var statuses: Set<Status> = []
                 for machine in machines {
                     statuses.insert(
-                        try await devices.insist("PUT", Self.notes, fields, body: [1], at: machine)
+                        try await devices.insist("PUT", Self.notes, headers, body: [1], at: machine)
                             .status)
                 }
                 return statuses
@@ -116,7 +117,7 @@ struct DeviceStoryTests {
             let granted = try await devices.insist(
                 "LOCK", Self.notes, [("Timeout", "Second-60")], body: Array(request.utf8),
                 at: machines[0])
-            let token = try #require(granted.fields.text("lock-token"))
+            let token = try #require(granted.headers.text("lock-token"))
             let end = devices.stage.simulator.now + .seconds(60)
             try await devices.pause(.seconds(1))
             machines[0].crash()

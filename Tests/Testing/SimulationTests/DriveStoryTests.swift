@@ -1,7 +1,8 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
-import Documents
+import Formats
 import DriveAccess
 import IORuntime
 import Node
@@ -16,7 +17,7 @@ struct DriveStoryTests {
     @Test(arguments: [301, 302, 303, 304] as [UInt64])
     func `a drive does what a plain tree does, whoever dies meanwhile`(seed: UInt64) throws {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             var random = SeededGenerator(seed: seed)
@@ -39,14 +40,14 @@ struct DriveStoryTests {
     }
 }
 
-/// Files that a person shares while machines die.
+/// Files that a user shares while machines die.
 struct SharingStoryTests {
     @Test(arguments: [311, 312] as [UInt64])
     func `nobody reads what was not shared with them, whoever dies meanwhile`(
         seed: UInt64
     ) throws {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             var random = SeededGenerator(seed: seed)
@@ -73,7 +74,7 @@ struct UploadStoryTests {
         seed: UInt64
     ) throws {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             var random = SeededGenerator(seed: seed)
@@ -94,7 +95,7 @@ struct ArchiveStoryTests {
         throws
     {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: seed, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             var random = SeededGenerator(seed: seed)
@@ -114,7 +115,7 @@ struct ArchiveStoryTests {
 
     @Test func `a batch whose chunks find no room stores none of its files`() throws {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: 334, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             // Room for metadata, and none for a segment of chunks.
@@ -132,7 +133,7 @@ struct ArchiveStoryTests {
 
     @Test func `of two entries with one name the later is on top`() throws {
         var settings = SimulatedClusterSettings()
-        settings.buckets.append(try #require(PersonName("ada")).drive)
+        settings.buckets.append(try #require(UserName("ada")).drive)
         try Stage(seed: 333, settings).tell(within: .seconds(900)) { stage in
             let drive = try await DriveStage(stage)
             // A large file would overtake the small ones that wait in a batch.
@@ -142,22 +143,22 @@ struct ArchiveStoryTests {
     }
 }
 
-/// A person's drive, beside the plain tree that it must agree with.
+/// A user's drive, beside the plain tree that it must agree with.
 private final class DriveStage {
     private let stage: Stage
-    private let person: PersonName
+    private let user: UserName
     private let group: GroupID
     private var model = DriveModel()
     /// The items that are shared with the guest.
     private var shared: Set<ItemNumber> = []
-    private let guest: PersonName
+    private let guest: UserName
 
     init(_ stage: Stage) async throws {
         self.stage = stage
-        let person = try #require(PersonName("ada"))
-        self.person = person
-        self.guest = try #require(PersonName("bob"))
-        self.group = try await stage.add(person)
+        let user = try #require(UserName("ada"))
+        self.user = user
+        self.guest = try #require(UserName("bob"))
+        self.group = try await stage.add(user)
     }
 
     func leader() async throws -> SimulatedNode {
@@ -196,37 +197,37 @@ private final class DriveStage {
     private func carryOut(
         _ operation: DriveModel.Operation, through machine: SimulatedNode
     ) async -> SimulatedClient.Answer<DriveRefusal?> {
-        let person = self.person
-        return await self.stage.client.ask(machine) { access, loop, deadline throws(AccessFault) in
+        let user = self.user
+        return await self.stage.client.ask(machine) { access, loop, deadline throws(AccessError) in
             let drives = DriveAccess(access)
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 switch operation {
                 case .put(let path, let size, let makesFolders):
-                    var upload = DriveAccess.Upload(to: path, in: person.drive, by: person)
+                    var upload = DriveAccess.Upload(to: path, in: user.drive, by: user)
                     upload.makesFolders = makesFolders
                     _ = try await drives.store(
                         BytesSource(Self.content(size)), upload, on: loop, deadline: deadline)
                 case .makeFolder(let path, let makesFolders):
                     _ = try await drives.change(
                         CreateFolder(
-                            path, in: person.drive, by: person, makesFolders: makesFolders),
+                            path, in: user.drive, by: user, makesFolders: makesFolders),
                         deadline: deadline)
                 case .move(let item, let path, let replaces):
                     _ = try await drives.change(
                         MoveItem(
-                            ItemPath(from: item), to: path, in: person.drive, by: person,
+                            ItemPath(from: item), to: path, in: user.drive, by: user,
                             replaces: replaces), deadline: deadline)
                 case .copy(let item, let path):
                     _ = try await drives.change(
-                        CopyFile(ItemPath(from: item), to: path, in: person.drive, by: person),
+                        CopyFile(ItemPath(from: item), to: path, in: user.drive, by: user),
                         deadline: deadline)
                 case .delete(let item):
                     _ = try await drives.change(
-                        DeleteItem(ItemPath(from: item), in: person.drive, by: person),
+                        DeleteItem(ItemPath(from: item), in: user.drive, by: user),
                         deadline: deadline)
                 case .purge(let item):
                     _ = try await drives.change(
-                        PurgeItem(item, in: person.drive, by: person), deadline: deadline)
+                        PurgeItem(item, in: user.drive, by: user), deadline: deadline)
                 }
                 return nil
             } catch {
@@ -246,7 +247,7 @@ private final class DriveStage {
     func upload(
         _ round: Int, _ random: inout SeededGenerator, afterFirst: () -> Void
     ) async throws {
-        let person = self.person
+        let user = self.user
         let size = UInt64(3 * Self.chunkBytes + round)
         let path = ItemPath([try #require(ItemName("file \(round)"))])
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: UInt64(Self.chunkBytes))
@@ -254,15 +255,15 @@ private final class DriveStage {
         let wanted = plan
         var machine = try self.machine(&random)
         let upload = try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessFault) in
-                do throws(DriveFault) {
+            await $0.ask(machine) { access, _, deadline throws(AccessError) in
+                do throws(DriveError) {
                     return try await FileUploads(DriveAccess(access)).open(
-                        wanted, to: path, in: person.drive, by: Subject(person),
+                        wanted, to: path, in: user.drive, by: Subject(user),
                         makesFolders: false, deadline: deadline)
                 } catch { throw .unavailable("\(error)") }
             }
         }
-        let name = UploadName(bucket: person.drive, id: upload.id)
+        let name = UploadName(bucket: user.drive, id: upload.id)
         let content = Self.content(size)
         for chunk in (1...wanted.chunkCount).shuffled(using: &random) {
             let start = (chunk - 1) * Self.chunkBytes
@@ -271,11 +272,11 @@ private final class DriveStage {
             while true {
                 machine = try self.machine(&random)
                 let answer = await self.stage.client.ask(machine) {
-                    access, loop, deadline throws(AccessFault) in
-                    do throws(DriveFault) {
+                    access, loop, deadline throws(AccessError) in
+                    do throws(DriveError) {
                         _ = try await FileUploads(DriveAccess(access)).store(
                             number, of: name, BytesSource(part), stated: StatedBody(),
-                            by: Subject(person), on: loop, deadline: deadline)
+                            by: Subject(user), on: loop, deadline: deadline)
                         return true
                     } catch {
                         // The last chunk arrived, and its answer didn't.
@@ -314,12 +315,12 @@ private final class DriveStage {
             TarWriter.header(of: ArchiveEntry("\(place % names)", .file, sizeBytes: size))
                 + Self.content(size) + TarWriter.padding(after: size)
         }
-        let person = self.person
+        let user = self.user
         let machine = try #require(self.stage.cluster.running.first)
         try await self.stage.succeed {
-            await $0.ask(machine) { access, loop, _ throws(AccessFault) in
+            await $0.ask(machine) { access, loop, _ throws(AccessError) in
                 let upload = TarUpload(
-                    into: ItemPath([]), of: person.drive, by: Subject(person), DriveAccess(access),
+                    into: ItemPath([]), of: user.drive, by: Subject(user), DriveAccess(access),
                     on: loop)
                 let (report, _) = await upload.run(BytesSource(files + TarWriter.end))
                 guard report.files == stored ?? sizes.count else { throw .unavailable("\(report)") }
@@ -342,14 +343,14 @@ private final class DriveStage {
             self.model.numbers.filter(self.model.isPresent).randomElement(using: &random))
         let role: DriveRole? = self.shared.contains(item) ? nil : .viewer
         let machine = try self.machine(&random)
-        let (person, guest) = (self.person, self.guest)
+        let (user, guest) = (self.user, self.guest)
         // It may be repeated, so it is until somebody says that it was done.
         try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessFault) in
-                do throws(DriveFault) {
+            await $0.ask(machine) { access, _, deadline throws(AccessError) in
+                do throws(DriveError) {
                     _ = try await DriveAccess(access).change(
                         SetGrant(
-                            role, to: guest, on: ItemPath(from: item), in: person.drive, by: person),
+                            role, to: guest, on: ItemPath(from: item), in: user.drive, by: user),
                         deadline: deadline)
                 } catch { throw .unavailable("\(error)") }
             }
@@ -359,15 +360,15 @@ private final class DriveStage {
 
     /// Has the guest ask every node for a few items.
     func checkReads(_ random: inout SeededGenerator) async throws {
-        let (person, guest) = (self.person, self.guest)
+        let (user, guest) = (self.user, self.guest)
         for machine in self.stage.cluster.running {
             let item = try #require(
                 self.model.numbers.filter(self.model.isPresent).randomElement(using: &random))
             let isFound = try await self.stage.succeed {
-                await $0.ask(machine) { access, _, deadline throws(AccessFault) in
-                    do throws(DriveFault) {
+                await $0.ask(machine) { access, _, deadline throws(AccessError) in
+                    do throws(DriveError) {
                         _ = try await DriveAccess(access).find(
-                            ItemPath(from: item), in: person.drive, for: guest, deadline: deadline)
+                            ItemPath(from: item), in: user.drive, for: guest, deadline: deadline)
                         return true
                     } catch {
                         guard error == .refused(.noSuchItem) else { throw .unavailable("\(error)") }
@@ -409,18 +410,18 @@ private final class DriveStage {
 
     /// Everything that the drive says of itself, through any node that runs.
     private func state() async throws -> State {
-        let person = self.person
+        let user = self.user
         let machine = try #require(self.stage.cluster.running.last)
         return try await self.stage.succeed {
-            await $0.ask(machine) { access, _, deadline throws(AccessFault) in
+            await $0.ask(machine) { access, _, deadline throws(AccessError) in
                 let drives = DriveAccess(access)
-                do throws(DriveFault) {
+                do throws(DriveError) {
                     var sizes: [String: UInt64] = [:]
                     var rest = [(ItemNumber.root, "")]
                     while let (folder, path) = rest.popLast() {
                         let page = try await drives.ask(
                             ChildrenQuery(
-                                of: ItemPath(from: folder), in: person.drive, for: person),
+                                of: ItemPath(from: folder), in: user.drive, for: user),
                             deadline: deadline)
                         for item in page.children {
                             if item.isFolder {
@@ -432,7 +433,7 @@ private final class DriveStage {
                     }
                     return State(
                         try await drives.ask(
-                            DriveQuery(person.drive, for: person), deadline: deadline),
+                            DriveQuery(user.drive, for: user), deadline: deadline),
                         sizes)
                 } catch { throw .unavailable("\(error)") }
             }
@@ -450,27 +451,27 @@ private final class DriveStage {
     }
 
     private func read(_ path: ItemPath) async throws -> [UInt8] {
-        let person = self.person
+        let user = self.user
         let machine = try #require(self.stage.cluster.running.first)
         return try await self.stage.succeed {
-            await $0.ask(machine) { access, loop, deadline throws(AccessFault) in
-                do throws(DriveFault) {
+            await $0.ask(machine) { access, loop, deadline throws(AccessError) in
+                do throws(DriveError) {
                     let found = try await DriveAccess(access).find(
-                        path, in: person.drive, for: person, withBytes: true, deadline: deadline)
+                        path, in: user.drive, for: user, withBytes: true, deadline: deadline)
                     guard let object = found.object else { throw .refused(.wrongKind) }
-                    return try await Self.body(of: object, access, person, loop, deadline)
+                    return try await Self.body(of: object, access, user, loop, deadline)
                 } catch { throw .unavailable("\(error)") }
             }
         }
     }
 
     private static func body(
-        of object: FoundObject, _ access: ObjectAccess, _ person: PersonName,
+        of object: FoundObject, _ access: ObjectAccess, _ user: UserName,
         _ loop: any EventLoop, _ deadline: Instant
-    ) async throws(DriveFault) -> [UInt8] {
-        do throws(AccessFault) {
+    ) async throws(DriveError) -> [UInt8] {
+        do throws(AccessError) {
             let reader = try await access.read(
-                object, in: person.drive, on: loop, deadline: deadline)
+                object, in: user.drive, on: loop, deadline: deadline)
             var body: [UInt8] = []
             while let part = try await reader.next() { body += part }
             return body

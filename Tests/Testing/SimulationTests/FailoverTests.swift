@@ -1,3 +1,4 @@
+import SimulatedAPI
 import IORuntime
 import Primitives
 import SimulatedRuntime

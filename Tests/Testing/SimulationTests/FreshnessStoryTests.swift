@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import IORuntime
@@ -125,9 +126,9 @@ struct FreshnessStoryTests {
         let node = try #require(stage.cluster.node(on: machine))
         let bucket = stage.client.bucket
         let environment = machine.environment
-        let answer = await stage.cluster.ask(machine, patience: .seconds(30)) {
-            () -> Result<ObjectHead, AccessFault> in
-            do throws(AccessFault) {
+        let answer = await stage.cluster.ask(machine, timeout: .seconds(30)) {
+            () -> Result<ObjectHead, AccessError> in
+            do throws(AccessError) {
                 return .success(
                     try await node.access.head(
                         key, in: bucket, age: .bounded,
@@ -213,7 +214,7 @@ private final class Work: Sendable {
     }
 
     /// While machines fail a request may be refused, and only so.
-    private func expectPassing(_ fault: AccessFault) {
+    private func expectPassing(_ fault: AccessError) {
         switch fault {
         case .unavailable, .overloaded: break
         case let other: Issue.record("\(other)")
@@ -222,6 +223,6 @@ private final class Work: Sendable {
 
     private static func value(of body: [UInt8]) -> UInt64? {
         var reader = ByteReader(body)
-        do throws(FormatFault) { return try reader.read() } catch { return nil }
+        do throws(FormatError) { return try reader.read() } catch { return nil }
     }
 }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ChunkStore
@@ -20,7 +21,7 @@ extension Stage {
         settings.sweep.grace = .seconds(4)
         settings.sweep.period = .milliseconds(500)
         settings.sweep.auditPeriod = .seconds(3)
-        settings.sweep.uploadPatience = .seconds(20)
+        settings.sweep.uploadTimeout = .seconds(20)
         settings.janitor.pullPeriod = .milliseconds(500)
         settings.janitor.orphanGrace = orphanGrace
         settings.janitor.walkPeriod = .seconds(2)
@@ -44,7 +45,7 @@ extension Stage {
         let node = try #require(self.cluster.node(on: machine))
         let bucket = self.client.bucket
         let answer = await self.cluster.ask(machine) { () -> CatalogAnswer? in
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await node.cluster.query(
                     .object(bucket, key, withManifest: true),
                     deadline: machine.environment.now + .seconds(10))
@@ -55,7 +56,7 @@ extension Stage {
             if case .chunks(let chunks) = object.manifest { return chunks }
             return []
         case .absent: return []
-        case .noSuchBucket, nil: throw Tired(reason: "no manifest of \(key)")
+        case .noSuchBucket, nil: throw Timeout(reason: "no manifest of \(key)")
         }
     }
 
@@ -65,7 +66,7 @@ extension Stage {
         for machine in self.cluster.machines {
             let store = try #require(self.cluster.node(on: machine)?.store)
             let rows = await self.cluster.ask(machine) { () -> [InventoryRow] in
-                do throws(ChunkStoreFault) {
+                do throws(ChunkStoreError) {
                     return try await store.inventory(after: nil, limit: 100_000)
                 } catch { return [] }
             }
@@ -84,9 +85,9 @@ extension Stage {
             let surplus = held.reduce(into: Set()) { $0.formUnion($1) }.subtracting(live)
             let scarce = live.filter { name in held.count { $0.contains(name) } < 3 }
             if surplus.isEmpty, scarce.isEmpty { return }
-            guard scarce.isEmpty else { throw Tired(reason: "lost copies of \(scarce)") }
+            guard scarce.isEmpty else { throw Timeout(reason: "lost copies of \(scarce)") }
             guard self.simulator.now < end else {
-                throw Tired(
+                throw Timeout(
                     reason: "still there: \(surplus.sorted().prefix(5)) of \(surplus.count)")
             }
             try await self.simulator.loop.sleep(for: .milliseconds(500))
@@ -116,7 +117,7 @@ final class HaltingSource: BodySource {
         self.loop = loop
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         if self.given == self.first.count {
             do { try await self.loop.sleep(for: self.pause) } catch { return [] }
         }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import IORuntime
@@ -197,7 +198,7 @@ extension Stage {
                     return
                 }
             }
-            guard self.simulator.now < end else { throw Tired(reason: "nobody did it") }
+            guard self.simulator.now < end else { throw Timeout(reason: "nobody did it") }
             try await self.simulator.loop.sleep(for: .milliseconds(50))
         }
     }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -41,7 +42,7 @@ struct KeyStoryTests {
                 try await stage.waitForAnswer(.ok, to: Self.signedTarget, at: machine)
             }
 
-            // People still reach the edge, but it reaches no other node.
+            // Users still reach the edge, but it reaches no other node.
             let edge = stage[4]
             stage.simulator.network.partition([edge], from: stage.others(than: edge))
             let cutOff = stage.simulator.now
@@ -84,25 +85,9 @@ struct KeyStoryTests {
 }
 
 extension Stage {
-    /// Has a group decide what its operator may ask for.
-    func decide(
-        _ operation: CatalogOperation, in group: GroupID
-    ) async throws -> CommandResult {
-        let machine = try #require(await self.cluster.leader(of: group))
-        let meta = try #require(self.cluster.node(on: machine)?.meta)
-        let command = CatalogCommand(operation: operation).encoded
-        let answer = await self.cluster.ask(machine) {
-            await meta.propose(ProposeRequest(group: group, commands: [command]))
-        }
-        guard case .applied(_, let results) = answer ?? nil, let result = results.first else {
-            throw Tired(reason: "\(operation) is not decided")
-        }
-        return result
-    }
-
     /// Whether a request that the cluster's first access key signs is taken.
     fileprivate func isLetIn(at machine: SimulatedNode) async throws -> Bool {
-        let answer = await self.client.atDoor(of: machine) { client throws(FileClientFault) in
+        let answer = await self.client.atDoor(of: machine) { client throws(FileClientError) in
             try await client.objects.buckets()
         }
         switch try #require(answer) {

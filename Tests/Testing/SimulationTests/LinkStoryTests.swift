@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import FileClient
@@ -35,7 +36,7 @@ struct LinkStoryTests {
             for machine in stage.cluster.machines {
                 try await stage.waitForAnswer(.ok, to: first.target, at: machine)
             }
-            try await stage.askDoor(of: stage[2]) { client throws(FileClientFault) in
+            try await stage.askDoor(of: stage[2]) { client throws(FileClientError) in
                 try await client.links.revokeAll(into: "photos")
             }
             // Through another edge, at once: it carries the new epoch.
@@ -57,7 +58,7 @@ struct LinkStoryTests {
             let (link, _) = try await Self.twoLinks(stage)
             let edge = stage[4]
             try await stage.waitForAnswer(.ok, to: link.target, at: edge)
-            // People still reach the edge, but it reaches no other node.
+            // Users still reach the edge, but it reaches no other node.
             stage.simulator.network.partition([edge], from: stage.others(than: edge))
             let cutOff = stage.simulator.now
             try await stage.revoke(link, through: stage[0])
@@ -101,21 +102,21 @@ extension RareEvent {
     }
 }
 
-// MARK: - The doors, as people reach them
+// MARK: - The doors, as users reach them
 
 extension Stage {
     func link(
         to key: String, through machine: SimulatedNode
     ) async throws -> SignedLink {
         let path = RemotePath(bucket: self.client.bucket.text, key: key)
-        return try await self.askDoor(of: machine) { client throws(FileClientFault) in
+        return try await self.askDoor(of: machine) { client throws(FileClientError) in
             try await client.links.create(LinkTerms(path, expiresInSeconds: 3_600))
         }
     }
 
     func revoke(_ link: SignedLink, through machine: SimulatedNode) async throws {
         let url = try LinkURL(link.url)
-        try await self.askDoor(of: machine) { client throws(FileClientFault) in
+        try await self.askDoor(of: machine) { client throws(FileClientError) in
             try await client.links.revoke(url)
         }
     }
@@ -124,7 +125,7 @@ extension Stage {
     @discardableResult
     func askDoor<Value: Sendable>(
         of machine: SimulatedNode,
-        _ work: @escaping @Sendable (FileClient) async throws(FileClientFault) -> Value
+        _ work: @escaping @Sendable (FileClient) async throws(FileClientError) -> Value
     ) async throws -> Value {
         let answer = await self.client.atDoor(of: machine, work)
         return try #require(answer).get()
@@ -156,7 +157,7 @@ extension Stage {
         let end = self.simulator.now + .seconds(60)
         while try await self.status(of: target, at: machine) != status {
             guard self.simulator.now < end else {
-                throw Tired(reason: "\(machine.name) does not answer \(status)")
+                throw Timeout(reason: "\(machine.name) does not answer \(status)")
             }
             try await self.simulator.loop.sleep(for: .milliseconds(50))
         }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ChunkStore
@@ -67,7 +68,7 @@ extension Stage {
             mend(leader, edge)
         }
         let answer = await self.client.put(once, bytes(100), .absent, through: edge)
-        guard case .success = answer else { throw Tired(reason: "\(answer as Any)") }
+        guard case .success = answer else { throw Timeout(reason: "\(answer as Any)") }
         let found = try await self.succeed { await $0.get(once, through: edge) }
         #expect(found.body == bytes(100))
         return edge

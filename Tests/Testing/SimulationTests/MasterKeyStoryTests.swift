@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import Cryptography
@@ -128,7 +129,7 @@ extension Stage {
                 if let meta = self.meta(index), holds(await meta.masterKeys.report()) { count += 1 }
             }
             if count == 5 { return }
-            guard self.simulator.now < end else { throw Tired(reason: what) }
+            guard self.simulator.now < end else { throw Timeout(reason: what) }
             try await self.simulator.loop.sleep(for: .milliseconds(200))
         }
     }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -47,7 +48,7 @@ struct MembershipStoryTests {
         }
     }
 
-    @Test func `a voter that is gone for long is replaced by a spare without a person`() throws {
+    @Test func `a voter that is gone for long is replaced by a spare without a user`() throws {
         try Stage(seed: 64).tell(within: .seconds(1_800)) { stage in
             let cluster = stage.cluster
             let admin = cluster.makeOperator()
@@ -156,7 +157,7 @@ struct MembershipStoryTests {
             let admin = cluster.makeOperator()
             try await cluster.drain(stage[4], by: admin)
             try await cluster.drain(stage[3], by: admin)
-            await #expect(throws: OperatorFault.self) {
+            await #expect(throws: OperatorError.self) {
                 try await cluster.drain(stage[2], by: admin)
             }
             try await cluster.undrain(stage[4], by: admin)

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -173,14 +174,14 @@ extension Stage {
         let node = try self.node(0)
         let environment = self[0].environment
         let answer: CatalogAnswer?? = await self.cluster.ask(self[0]) {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 return try await node.cluster.query(
                     .groupTable, in: .system, freshness: .linearizable,
                     deadline: environment.now + .seconds(10))
             } catch { return nil }
         }
         guard let table = (answer ?? nil)?.found(by: GroupTableQuery.self) else {
-            throw Tired(reason: "no table")
+            throw Timeout(reason: "no table")
         }
         return table
     }
@@ -197,7 +198,7 @@ extension Stage {
                     commands: [CatalogCommand(operation: .setGroupTable(set)).encoded]))
         }
         guard case .applied(_, [.groupTableSet(version: table.version)]) = answer ?? nil else {
-            throw Tired(reason: "\(answer as Any)")
+            throw Timeout(reason: "\(answer as Any)")
         }
     }
 }

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ChunkProtocol
@@ -114,9 +115,9 @@ extension RareEvent {
         holder.restart()
         let files = holder.environment.files
         let directory = SimulatedCluster.dataDirectory + "/chunks/index"
-        let fault: FileFault?? = await stage.cluster.ask(holder) {
-            await holder.environment.blocking(.disk) { () -> FileFault? in
-                do throws(FileFault) {
+        let fault: FileError?? = await stage.cluster.ask(holder) {
+            await holder.environment.blocking(.disk) { () -> FileError? in
+                do throws(FileError) {
                     try files.removeTree(directory)
                     return nil
                 } catch { return error }
@@ -166,7 +167,7 @@ extension RareEvent {
         let machine = stage.simulator.makeNode("liar", host: "10.0.0.9")
         let environment = machine.environment
         let configuration = try stage.node(0).identity.configuration
-        let liar = Switchboard(
+        let liar = PeerConnections(
             environment: environment, loop: environment.loops[0],
             identity: PeerIdentityCard(
                 node: NodeID(3), cluster: configuration.cluster,
@@ -175,7 +176,7 @@ extension RareEvent {
             answerer: NobodyToAnswer())
         liar.setAddresses([NodeID(1): configuration.peer])
         let wasAnswered: Bool? = await stage.cluster.ask(machine) {
-            do throws(CallFault) {
+            do throws(CallError) {
                 _ = try await liar.call(
                     NodeID(1), PeerRequest(kind: StoreCallKind.status, head: []),
                     deadline: environment.now + .seconds(2))

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import IORuntime
 import Node
 import Primitives
@@ -28,7 +29,7 @@ struct RareEvent: Sendable, CustomTestStringConvertible {
 
     var testDescription: String { self.sentence }
 
-    /// All of them; `ops/COUNTERS.md` has the same, for who watches a cluster.
+    /// All of them; `ops/reference/metrics.md` has the same, for who watches a cluster.
     static let all: [RareEvent] = [
         .handoffWrite, .hedgedRead, .condemnedCommit, .sessionHit, .indexRebuilt,
         .certificateRefused, .frameRefused, .snapshotInstalled, .streamReset, .fillRefused,

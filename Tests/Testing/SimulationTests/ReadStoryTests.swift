@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ChunkStore
@@ -103,9 +104,9 @@ struct ReadStoryTests {
             let access = try stage.node(0).access
             let bucket = stage.client.bucket
             let loop = stage[0].environment.simulatedLoops[0]
-            let most = await stage.cluster.ask(stage[0], patience: .seconds(120)) {
-                () -> Result<Int, AccessFault> in
-                do throws(AccessFault) {
+            let most = await stage.cluster.ask(stage[0], timeout: .seconds(120)) {
+                () -> Result<Int, AccessError> in
+                do throws(AccessError) {
                     var stalled: [ObjectReader] = []
                     for _ in 0..<1000 {
                         let reader = try await access.read(

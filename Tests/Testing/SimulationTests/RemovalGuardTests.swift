@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import IORuntime
 import MetaNode
@@ -21,7 +22,7 @@ import Testing
         try Stage(seed: 77, settings).tell(within: .seconds(900)) { stage in
             let (cluster, admin) = (stage.cluster, stage.cluster.makeOperator())
             func refusal(_ node: UInt32, accepting loss: Int = 0) async -> String {
-                do throws(OperatorFault) {
+                do throws(OperatorError) {
                     try await cluster.remove(
                         NodeID(node), isLost: true, acceptedLoss: loss, by: admin)
                     return "removed"

@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ChunkProtocol
@@ -15,7 +16,7 @@ import StoreNode
 import Telemetry
 import Testing
 
-/// P5: copies return to their full number without a person, and stores that come and go take and give
+/// P5: copies return to their full number without a user, and stores that come and go take and give
 /// their share, while everything that was acknowledged can be read.
 struct RepairStoryTests {
     @Test func `what a lost store held is copied elsewhere, so that two more may be lost`() throws {
@@ -266,7 +267,7 @@ extension Stage {
             return (rows?.first { $0.name == name }?.slot, await sourceStore.copy(of: name))
         }
         guard case (let slot?, (.found(let frames, _), let body))? = found else {
-            throw Tired(reason: "\(name) cannot be read")
+            throw Timeout(reason: "\(name) cannot be read")
         }
         let put = PutChunkRequest(name: name, slot: slot, frames: frames)
         #expect(await self.cluster.ask(target) { await targetStore.put(put, [body]) } == .stored)

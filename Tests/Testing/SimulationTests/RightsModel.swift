@@ -14,7 +14,7 @@ struct RightsModel {
 
     struct Grant: Hashable {
         let item: String
-        /// A person or a team.
+        /// A user or a team.
         let recipient: String
     }
 
@@ -23,7 +23,7 @@ struct RightsModel {
     /// The team that a drive belongs to.
     var teamDrives: [String: String] = [:]
     var grants: [Grant: DriveRole] = [:]
-    /// The roles of people in teams.
+    /// The roles of users in teams.
     var teams: [String: [String: DriveRole]] = [:]
 
     /// In order, so that a seed always draws the same.
@@ -46,7 +46,7 @@ struct RightsModel {
         !self.line(from: item).contains { self.nodes[$0]?.isDeleted ?? true }
     }
 
-    /// The roles that a person or a team has on an item itself or on a folder above it.
+    /// The roles that a user or a team has on an item itself or on a folder above it.
     private func roles(of recipient: String, on item: String) -> [DriveRole] {
         self.line(from: item).compactMap { self.grants[Grant(item: $0, recipient: recipient)] }
     }
@@ -57,14 +57,14 @@ struct RightsModel {
             || self.roles(of: recipient, on: item).contains { $0 >= .viewer }
     }
 
-    /// The role that an edge may state for an item. Nil: the person may not know that there is one.
+    /// The role that an edge may state for an item. Nil: the user may not know that there is one.
     ///
-    /// - Parameter memberships: the roles of the person in teams.
+    /// - Parameter memberships: the roles of the user in teams.
     func role(
-        of person: String, in memberships: [String: DriveRole], on item: String
+        of user: String, in memberships: [String: DriveRole], on item: String
     ) -> DriveRole? {
         guard let node = self.nodes[item] else { return nil }
-        let recipients = [person] + memberships.keys.sorted()
+        let recipients = [user] + memberships.keys.sorted()
         for deleted in self.line(from: item) where self.nodes[deleted]?.isDeleted == true {
             let witnesses = node.witnesses[deleted] ?? []
             guard recipients.contains(where: { witnesses.contains($0) && self.canSee($0, item) })

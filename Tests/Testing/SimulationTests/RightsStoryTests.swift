@@ -1,8 +1,9 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
 import Cryptography
-import Documents
+import Formats
 import DriveAccess
 import HTTPSyntax
 import IORuntime
@@ -14,7 +15,7 @@ import Simulation
 import Synchronization
 import Testing
 
-/// Rights of people and teams while everything changes: who is in which team, what is shared, and where it is.
+/// Rights of users and teams while everything changes: who is in which team, what is shared, and where it is.
 struct RightsStoryTests {
     @Test(arguments: [331, 332, 333, 334] as [UInt64])
     func `no edge shows what nobody may see, whoever joins, leaves, moves or dies meanwhile`(
@@ -43,8 +44,8 @@ struct RightsStoryTests {
         }
     }
 
-    @Test func `work that goes on for long follows its person within a second`() throws {
-        let (bob, crew) = (try #require(PersonName("bob")), try #require(PersonName("crew")))
+    @Test func `work that goes on for long follows its user within a second`() throws {
+        let (bob, crew) = (try #require(UserName("bob")), try #require(UserName("crew")))
         var settings = SimulatedClusterSettings()
         settings.buckets.append(bob.drive)
         try Stage(seed: 335, settings).tell { stage in
@@ -56,15 +57,15 @@ struct RightsStoryTests {
             subject.teams = [Membership(.editor, in: crew)]
             let began = subject
             let live = try await stage.succeed {
-                await $0.ask(stage[1]) { access, _, _ throws(AccessFault) in
+                await $0.ask(stage[1]) { access, _, _ throws(AccessError) in
                     LiveSubject(began, DriveAccess(access))
                 }
             }
-            /// The person's teams as the work knows them; nil: it must end.
+            /// The user's teams as the work knows them; nil: it must end.
             func teams() async throws -> [Membership]? {
                 try await stage.succeed {
-                    await $0.ask(stage[1]) { _, _, deadline throws(AccessFault) in
-                        do throws(DriveFault) {
+                    await $0.ask(stage[1]) { _, _, deadline throws(AccessError) in
+                        do throws(DriveError) {
                             return try await live.current(deadline: deadline).teams
                         } catch {
                             guard error == .refused(.forbidden) else {
@@ -81,16 +82,16 @@ struct RightsStoryTests {
             _ = try await stage.decide(AnyCommand(leave), in: group)
             try await stage.simulator.loop.sleep(for: .seconds(1))
             #expect(try await teams() == [])
-            var changes = PersonChanges()
+            var changes = UserChanges()
             changes.isDisabled = true
-            _ = try await stage.decide(AnyCommand(ChangePerson(bob, changes)), in: group)
+            _ = try await stage.decide(AnyCommand(ChangeUser(bob, changes)), in: group)
             try await stage.simulator.loop.sleep(for: .seconds(1))
             #expect(try await teams() == nil)
         }
     }
 }
 
-/// Two drives, two teams and three people. All requests go through the doors of edges.
+/// Two drives, two teams and three users. All requests go through the doors of edges.
 private final class RightsStage: Sendable {
     static let names = ["ada", "bob", "cat", "crew", "band"]
     private static let guests = ["bob", "cat"]
@@ -121,7 +122,7 @@ private final class RightsStage: Sendable {
         self.stage = stage
         var tokens: [String: String] = [:]
         for name in ["ada"] + Self.guests {
-            tokens[name] = try await stage.signIn(try #require(PersonName(name)))
+            tokens[name] = try await stage.signIn(try #require(UserName(name)))
         }
         self.tokens = tokens
     }
@@ -145,7 +146,7 @@ private final class RightsStage: Sendable {
         return await self.stage.cluster.leader(of: group)
     }
 
-    /// Has another group take over a drive, a person or a team. Nobody waits for the end.
+    /// Has another group take over a drive, a user or a team. Nobody waits for the end.
     func moveSlot(_ random: inout SeededGenerator) async throws {
         let slot = try #require(BucketName(Self.names.randomElement(using: &random) ?? "")).slot
         guard let table = await self.stage.cluster.groupTable() else { return }
@@ -161,10 +162,10 @@ private final class RightsStage: Sendable {
     /// Sends one request. Nil: nobody knows what became of it.
     private func ask(
         _ method: HTTPSyntax.Method, _ path: String, _ document: JSONValue? = nil,
-        by person: String = "ada", at machine: SimulatedNode
-    ) async -> DoorAnswer? {
+        by user: String = "ada", at machine: SimulatedNode
+    ) async -> APIResponse? {
         let answer = await self.stage.ask(
-            method, "/v1/\(path)", document?.bytes ?? [], token: self.tokens[person] ?? "",
+            method, "/v1/\(path)", document?.bytes ?? [], token: self.tokens[user] ?? "",
             at: machine)
         return answer.flatMap { $0.status.rawValue < 500 ? $0 : nil }
     }
@@ -189,7 +190,7 @@ private final class RightsStage: Sendable {
             // What is still on its way must not come after the next change.
             try await self.pause(.seconds(40))
         }
-        throw Stage.Tired(reason: "\(method) \(path)")
+        throw Stage.Timeout(reason: "\(method) \(path)")
     }
 
     // MARK: Changes

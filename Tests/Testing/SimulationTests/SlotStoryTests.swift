@@ -1,3 +1,4 @@
+import SimulatedAPI
 import Catalog
 import CatalogNames
 import ClusterClient
@@ -77,13 +78,13 @@ extension Stage {
             }
             try await self.simulator.loop.sleep(for: .milliseconds(50))
         }
-        throw Tired(reason: "no move was begun")
+        throw Timeout(reason: "no move was begun")
     }
 
     func moveBucket() async throws {
         try await self.beginMove()
         guard await self.cluster.slotsRest(within: .seconds(60)) else {
-            throw Tired(reason: "a move does not end")
+            throw Timeout(reason: "a move does not end")
         }
     }
 }
@@ -181,7 +182,7 @@ private final class Clients: Sendable {
     }
 
     /// A request that could not be carried out: only where leaders die.
-    private func failed(_ what: String, _ fault: AccessFault?) {
+    private func failed(_ what: String, _ fault: AccessError?) {
         if self.mayFail, fault?.meaning != .wrong { return }
         Issue.record("\(what): \(fault.map { "\($0)" } ?? "no answer")")
     }
@@ -268,7 +269,7 @@ private final class Clients: Sendable {
                     number, of: upload, of: key, Array(part), through: machine)
             else { return self.failed("put a part of \(key)", .unavailable("")) }
         }
-        let tag = EntityTag("tag-2")
+        let tag = ObjectETag("tag-2")
         guard let tag else { return }
         switch await client.completeUpload(upload, of: key, tag: tag, through: machine) {
         case .success: self.set(key, body)

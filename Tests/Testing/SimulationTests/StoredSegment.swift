@@ -33,7 +33,7 @@ enum StoredSegment {
     }
 
     private static func forge(_ file: any File) throws {
-        let header = try file.read(SegmentFormat.mostHeaderBytes, at: 0)
+        let header = try file.read(SegmentFormat.maxHeaderBytes, at: 0)
         guard
             case .chunk(let record) = try SegmentFormat.readHeader(
                 header[...], segment: 1, offset: 0)

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -8,7 +8,7 @@ extension DriveClient {
     private static let longestPause: Duration = .seconds(2)
 
     /// Makes a folder and those above it, if there are none.
-    func makeFolder(_ path: String) async throws(FileClientFault) {
+    func makeFolder(_ path: String) async throws(FileClientError) {
         let words = path.splitBytes(separator: "/")
         guard words.count > 1 else { return }
         _ = try await self.ask(
@@ -17,7 +17,7 @@ extension DriveClient {
     }
 
     /// Copies one file, in place of the one that has the path.
-    func copyFile(_ source: RemotePath, to target: RemotePath) async throws(FileClientFault) {
+    func copyFile(_ source: RemotePath, to target: RemotePath) async throws(FileClientError) {
         guard let file = try await self.file(at: source), !file.isFolder else {
             throw .nothingThere(source)
         }
@@ -25,13 +25,13 @@ extension DriveClient {
     }
 
     /// Copies a file, or a folder with everything in it. The copy takes the place of a file that has the path.
-    package func copy(_ file: DriveFile, to path: String) async throws(FileClientFault) {
+    package func copy(_ file: DriveFile, to path: String) async throws(FileClientError) {
         if file.isFolder || DrivePath(path).drive != DrivePath(file.id).drive {
             try await self.makeFolder(DrivePath(path).parent)
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let answer = try await self.ask(
                     .post, ["files", file.id, "copy"], ["path": .text(path)], about: file.path,
-                    fields: [Self.answersFirst])
+                    headers: [Self.answersFirst])
                 return try await self.finish(answer, about: file.path)
             } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
                 // Only a request that waits for the end replaces a file.
@@ -46,13 +46,13 @@ extension DriveClient {
     ///
     /// In its drive it keeps its id, its versions, and whom it is shared with. To another drive the cluster copies it,
     /// and then moves it to the trash.
-    package func move(_ file: DriveFile, to path: String) async throws(FileClientFault) {
+    package func move(_ file: DriveFile, to path: String) async throws(FileClientError) {
         if DrivePath(path).drive != DrivePath(file.id).drive {
             try await self.makeFolder(DrivePath(path).parent)
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let answer = try await self.ask(
                     .patch, ["files", file.id], ["path": .text(path)], about: file.path,
-                    fields: [Self.answersFirst])
+                    headers: [Self.answersFirst])
                 return try await self.finish(answer, about: file.path)
             } catch .refused(let refusal, _) where refusal.code == "name-taken" && !file.isFolder {
                 // Only a request that waits for the end replaces a file.
@@ -70,7 +70,7 @@ extension DriveClient {
     /// Waits for the end of a job.
     private func finish(
         _ answer: EdgeAnswer, about subject: String
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         guard answer.head.status == .accepted else { return }
         var job = JSONValue(answer.body)
         var pause = Self.firstPause

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 
 /// A link that opens a file or folder of a drive to everyone who has it.
@@ -16,7 +16,7 @@ package struct DriveLink: Equatable, Sendable {
     package let role: String
     package let downloads: Int
     /// Nil: no limit.
-    package let mostDownloads: Int?
+    package let maxDownloads: Int?
     /// Why the link doesn't work; nil: it does.
     package let problem: String?
 
@@ -30,7 +30,7 @@ package struct DriveLink: Equatable, Sendable {
         self.hasPassword = value["password"] == .bool(true)
         self.role = value["role"]?.text ?? "\(ShareRole.viewer)"
         self.downloads = value["downloads"]?.integer(as: Int.self) ?? 0
-        self.mostDownloads = value["most_downloads"]?.integer(as: Int.self)
+        self.maxDownloads = value["max_downloads"]?.integer(as: Int.self)
         self.problem = value["detail"]?.text
     }
 }
@@ -44,7 +44,7 @@ package struct DriveLinkTerms: Sendable {
     /// Whether visitors add files to a folder, and see nothing of it.
     package var collectsFiles = false
     /// How often files can be downloaded; nil: no limit.
-    package var mostDownloads: Int?
+    package var maxDownloads: Int?
 
     /// Ten years at most.
     package static let expiresRange: ClosedRange<Int64> = 1...(10 * 365 * 86_400)
@@ -62,8 +62,8 @@ package struct DriveLinkTerms: Sendable {
         if self.collectsFiles {
             members.append(.init("role", .text(ShareRole.uploader.rawValue)))
         }
-        if let downloads = self.mostDownloads {
-            members.append(.init("most_downloads", .integer(downloads)))
+        if let downloads = self.maxDownloads {
+            members.append(.init("max_downloads", .integer(downloads)))
         }
         return .object(members)
     }
@@ -74,7 +74,7 @@ extension DriveClient {
     /// may be a second link, whose URL nobody knows.
     package func link(
         to file: DriveFile, _ terms: DriveLinkTerms
-    ) async throws(FileClientFault) -> String {
+    ) async throws(FileClientError) -> String {
         let answer = try await self.ask(
             .post, ["files", file.id, "links"], terms.document, about: file.path)
         guard let path = JSONValue(answer.body)?["path"]?.text, path.utf8.first == .slash else {
@@ -84,7 +84,7 @@ extension DriveClient {
     }
 
     /// The links to this file or folder, with those that don't work any more.
-    package func links(to file: DriveFile) async throws(FileClientFault) -> [DriveLink] {
+    package func links(to file: DriveFile) async throws(FileClientError) -> [DriveLink] {
         let answer = try await self.ask(.get, ["files", file.id, "links"], about: file.path)
         return try Self.list("links", in: answer, about: file.path, DriveLink.init)
     }
@@ -93,7 +93,7 @@ extension DriveClient {
     /// file or folder has none with this id.
     package func change(
         link id: String, to file: DriveFile, _ terms: DriveLinkTerms
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
         _ = try await self.ask(
             .patch, ["files", file.id, "links", id], terms.document, about: file.path)
@@ -103,7 +103,7 @@ extension DriveClient {
     /// Ends a link. Returns false if the file or folder has none with this id.
     package func revoke(
         link id: String, to file: DriveFile
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         guard try await self.links(to: file).contains(where: { $0.id == id }) else { return false }
         // After a lost answer there may be nothing left to revoke.
         _ = try await self.ask(

@@ -1,7 +1,7 @@
-import Documents
+import Formats
 import HTTPSyntax
 
-/// What a person may do with a file or folder that is shared with them.
+/// What a user may do with a file or folder that is shared with them.
 package enum ShareRole: String, CaseIterable, Sendable {
     /// Reads.
     case viewer
@@ -13,10 +13,10 @@ package enum ShareRole: String, CaseIterable, Sendable {
     case manager
 }
 
-/// A role that a person or a team has on a file or folder.
+/// A role that a user or a team has on a file or folder.
 package struct FileGrant: Equatable, Sendable {
     /// Or the team.
-    package let person: String
+    package let user: String
     package let role: String
     package let grantedBy: String
     /// As the edge wrote it.
@@ -25,10 +25,10 @@ package struct FileGrant: Equatable, Sendable {
     package let shared: DriveFile
 
     init?(_ value: JSONValue) {
-        guard let person = value["username"]?.text, let role = value["role"]?.text,
+        guard let user = value["username"]?.text, let role = value["role"]?.text,
             let shared = value["through"].flatMap(DriveFile.init)
         else { return nil }
-        self.person = person
+        self.user = user
         self.role = role
         self.grantedBy = value["granted_by"]?.text ?? ""
         self.granted = value["granted_at"]?.text ?? ""
@@ -36,16 +36,16 @@ package struct FileGrant: Equatable, Sendable {
     }
 }
 
-/// A file or folder of another person.
+/// A file or folder of another user.
 package struct ReceivedShare: Equatable, Sendable {
     package let file: DriveFile
     package let role: String
     package let sharedBy: String
-    /// The team with which it is shared; nil if it is shared with the person alone.
+    /// The team with which it is shared; nil if it is shared with the user alone.
     package let team: String?
     /// As the edge wrote it.
     package let shared: String
-    /// Whether the person has hidden it from the list.
+    /// Whether the user has hidden it from the list.
     package let isHidden: Bool
 
     init?(_ value: JSONValue) {
@@ -61,7 +61,7 @@ package struct ReceivedShare: Equatable, Sendable {
     }
 }
 
-/// A drive or a file or folder of others that the person may use.
+/// A drive or a file or folder of others that the user may use.
 package struct SharedPlace: Equatable, Sendable {
     /// As commands take it: the name of a drive, or an id.
     package let path: String
@@ -74,8 +74,8 @@ package struct SharedPlace: Equatable, Sendable {
 }
 
 extension DriveClient {
-    /// The drives of others that the person may see, and then what else is shared and not hidden.
-    package func sharedPlaces() async throws(FileClientFault) -> [SharedPlace] {
+    /// The drives of others that the user may see, and then what else is shared and not hidden.
+    package func sharedPlaces() async throws(FileClientError) -> [SharedPlace] {
         let subject = "the list of drives"
         let answer = try await self.ask(.get, ["drives"], about: subject)
         let drives = try Self.list("drives", in: answer, about: subject) { value in
@@ -106,46 +106,46 @@ extension DriveClient {
     }
 
     /// Who has a role on a file or folder, or on a folder above it.
-    package func grants(on file: DriveFile) async throws(FileClientFault) -> [FileGrant] {
+    package func grants(on file: DriveFile) async throws(FileClientError) -> [FileGrant] {
         let answer = try await self.ask(.get, ["files", file.id, "grants"], about: file.path)
         return try Self.list("grants", in: answer, about: file.path, FileGrant.init)
     }
 
-    /// Gives a person or a team a role, in place of the one that they had.
+    /// Gives a user or a team a role, in place of the one that they had.
     package func share(
-        _ file: DriveFile, with person: String, as role: ShareRole
-    ) async throws(FileClientFault) {
+        _ file: DriveFile, with user: String, as role: ShareRole
+    ) async throws(FileClientError) {
         _ = try await self.ask(
             .post, ["files", file.id, "grants"],
-            ["username": .text(person), "role": .text(role.rawValue)], about: file.path)
+            ["username": .text(user), "role": .text(role.rawValue)], about: file.path)
     }
 
-    /// Takes the role away that a person has on this file or folder. Returns those that they still
+    /// Takes the role away that a user has on this file or folder. Returns those that they still
     /// have through folders above it.
     package func unshare(
-        _ file: DriveFile, from person: String
-    ) async throws(FileClientFault) -> [FileGrant] {
+        _ file: DriveFile, from user: String
+    ) async throws(FileClientError) -> [FileGrant] {
         _ = try await self.ask(
-            .delete, ["files", file.id, "grants", person], about: file.path)
-        do throws(FileClientFault) {
-            return try await self.grants(on: file).filter { $0.person == person }
+            .delete, ["files", file.id, "grants", user], about: file.path)
+        do throws(FileClientError) {
+            return try await self.grants(on: file).filter { $0.user == user }
         } catch .refused(let refusal, _)
             where [Status.forbidden, .notFound].contains(where: { $0.rawValue == refusal.status })
         {
-            // People who give up their own role may not ask this.
+            // Users who give up their own role may not ask this.
             return []
         }
     }
 
-    /// What others share with the person.
-    package func sharedWithMe() async throws(FileClientFault) -> [ReceivedShare] {
+    /// What others share with the user.
+    package func sharedWithMe() async throws(FileClientError) -> [ReceivedShare] {
         let subject = "what is shared with you"
         let answer = try await self.ask(.get, ["shares", "with-me"], about: subject)
         return try Self.list("shares", in: answer, about: subject, ReceivedShare.init)
     }
 
-    /// What the person shares with others.
-    package func sharedByMe() async throws(FileClientFault) -> [FileGrant] {
+    /// What the user shares with others.
+    package func sharedByMe() async throws(FileClientError) -> [FileGrant] {
         let subject = "what you share"
         let answer = try await self.ask(.get, ["shares", "by-me"], about: subject)
         return try Self.list("grants", in: answer, about: subject, FileGrant.init)

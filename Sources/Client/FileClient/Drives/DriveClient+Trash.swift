@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -11,11 +11,11 @@ package struct TrashedFile: Equatable, Sendable {
 
     init?(_ value: JSONValue) {
         guard let file = DriveFile(value), let deleted = value["deleted_at"]?.text,
-            let person = value["deleted_by"]?.text
+            let user = value["deleted_by"]?.text
         else { return nil }
         self.file = file
         self.deleted = deleted
-        self.deletedBy = person
+        self.deletedBy = user
     }
 }
 
@@ -23,11 +23,11 @@ extension DriveClient {
     /// What was deleted at this path and below it, the latest first. Passes each page to `show`,
     /// and ends if that returns false.
     ///
-    /// - Parameter path: nil: the whole drive of the person.
+    /// - Parameter path: nil: the whole drive of the user.
     package func trash(
-        below path: DrivePath?, show: ([TrashedFile]) async throws(FileClientFault) -> Bool
-    ) async throws(FileClientFault) {
-        try await self.trash(of: path?.drive) { files async throws(FileClientFault) in
+        below path: DrivePath?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
+    ) async throws(FileClientError) {
+        try await self.trash(of: path?.drive) { files async throws(FileClientError) in
             let wanted = files.filter { file in
                 path.map { DrivePath(file.file.path).names(below: $0) != nil } ?? true
             }
@@ -36,20 +36,20 @@ extension DriveClient {
     }
 
     private func trash(
-        of drive: String?, show: ([TrashedFile]) async throws(FileClientFault) -> Bool
-    ) async throws(FileClientFault) {
+        of drive: String?, show: ([TrashedFile]) async throws(FileClientError) -> Bool
+    ) async throws(FileClientError) {
         let subject = "the trash" + (drive.map { " of \($0)" } ?? "")
         var query: [(String, String)] = []
         if let drive { query.append(("drive", drive)) }
         try await self.pages(of: ["trash"], query, about: subject) {
-            (answer) async throws(FileClientFault) -> Bool in
+            (answer) async throws(FileClientError) -> Bool in
             try await show(try Self.list("files", in: answer, about: subject, TrashedFile.init))
         }
     }
 
     /// The latest file or folder that had this path when it was deleted, alone or with a folder
     /// above it. Or the one with this id.
-    package func deleted(_ name: String) async throws(FileClientFault) -> DriveFile {
+    package func deleted(_ name: String) async throws(FileClientError) -> DriveFile {
         let path = DrivePath(name)
         if path.isID {
             guard let file = try await self.find(name), file.isDeleted else {
@@ -58,7 +58,7 @@ extension DriveClient {
             return file
         }
         var found: DriveFile?
-        try await self.trash(of: path.drive) { files async throws(FileClientFault) in
+        try await self.trash(of: path.drive) { files async throws(FileClientError) in
             for file in files.map(\.file) where found == nil {
                 guard let names = path.names(below: DrivePath(file.path)),
                     names.isEmpty || file.isFolder
@@ -74,8 +74,8 @@ extension DriveClient {
     /// Nil if the deleted folder has no such file.
     private func find(
         _ names: [String], in folder: DriveFile
-    ) async throws(FileClientFault) -> DriveFile? {
-        do throws(FileClientFault) {
+    ) async throws(FileClientError) -> DriveFile? {
+        do throws(FileClientError) {
             return try await self.find(([folder.id] + names).joined(separator: "/"))
         } catch .refused(let refusal, _) where refusal.status == Status.notFound.rawValue {
             return nil
@@ -88,13 +88,13 @@ extension DriveClient {
     /// - Parameter name: nil: the one that it had.
     package func restore(
         _ file: DriveFile, name: String?
-    ) async throws(FileClientFault) -> DriveFile {
+    ) async throws(FileClientError) -> DriveFile {
         let restored = try await self.putBack(file, name: name)
         let folder = file.path.splitBytes(separator: "/").dropLast()
         let path = (folder + [restored.name[...]]).joined(separator: "/")
         guard !folder.isEmpty, restored.path != path else { return restored }
         // The API does not make folders that were deleted too.
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let answer = try await self.ask(
                 .patch, ["files", file.id], ["path": .text(path), "parents": true],
                 about: file.path)
@@ -104,9 +104,9 @@ extension DriveClient {
 
     private func putBack(
         _ file: DriveFile, name: String?
-    ) async throws(FileClientFault) -> DriveFile {
+    ) async throws(FileClientError) -> DriveFile {
         let answer: EdgeAnswer
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             answer = try await self.ask(
                 .post, ["trash", file.id, "restore"], name.map { ["name": .text($0)] },
                 about: file.path)
@@ -123,19 +123,19 @@ extension DriveClient {
     }
 
     /// Moves a file or folder to the trash, with everything in it.
-    func delete(_ file: DriveFile) async throws(FileClientFault) {
+    func delete(_ file: DriveFile) async throws(FileClientError) {
         // After a lost answer there may be nothing left to delete.
         _ = try await self.ask(
             .delete, ["files", file.id], about: file.path, accepting: [.notFound])
     }
 
-    /// Deletes everything in the trash of the person's drive permanently.
-    package func emptyTrash() async throws(FileClientFault) {
+    /// Deletes everything in the trash of the user's drive permanently.
+    package func emptyTrash() async throws(FileClientError) {
         _ = try await self.ask(.delete, ["trash"], about: "the trash")
     }
 
     /// Deletes a file or folder of the trash permanently.
-    package func purge(_ file: DriveFile) async throws(FileClientFault) {
+    package func purge(_ file: DriveFile) async throws(FileClientError) {
         // After a lost answer there may be nothing left to delete.
         _ = try await self.ask(
             .delete, ["trash", file.id], about: file.path, accepting: [.notFound])

@@ -1,8 +1,8 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
-/// Uses drives through the files API, as the person whose session the client has.
+/// Uses drives through the files API, as the user whose session the client has.
 ///
 /// Like every client of edges, it may send a request again after a lost answer. Each call allows
 /// for that.
@@ -16,13 +16,13 @@ package struct DriveClient: Sendable {
     func ask(
         _ method: HTTPSyntax.Method, _ path: [String], query: [(String, String)] = [],
         _ document: JSONValue? = nil, about subject: String, accepting accepted: [Status] = [],
-        fields: [(name: String, value: String)] = []
-    ) async throws(FileClientFault) -> EdgeAnswer {
+        headers: [(name: String, value: String)] = []
+    ) async throws(FileClientError) -> EdgeAnswer {
         var request = EdgeRequest(method, filesAPI: path, query: query, subject: subject)
         request.acceptedRefusals = accepted
-        request.fields = fields
-        if document != nil { request.fields.append(("content-type", "application/json")) }
-        do throws(FileClientFault) {
+        request.headers = headers
+        if document != nil { request.headers.append(("content-type", "application/json")) }
+        do throws(FileClientError) {
             return try await self.edges.fetch(request, body: document?.bytes ?? [])
         } catch .refused(let refusal, _) where refusal.status == Status.unauthorized.rawValue {
             throw .sessionEnded
@@ -37,14 +37,14 @@ package struct DriveClient: Sendable {
     }
 
     /// Confirms the password for the session, and asks for a two-factor code if the user has one.
-    private func reauthenticate(password: String, code: String?) async throws(FileClientFault) {
+    private func reauthenticate(password: String, code: String?) async throws(FileClientError) {
         var request = EdgeRequest(
             .post, filesAPI: ["me", "reauthenticate"], subject: "confirming your password")
-        request.fields = [("content-type", "application/json")]
+        request.headers = [("content-type", "application/json")]
         let document: JSONValue = [
             "password": .text(password), "code": code.map { .text($0) } ?? .null,
         ]
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             _ = try await self.edges.fetch(request, body: document.bytes)
         } catch {
             guard code == nil, SignIn.asksForCode(error),
@@ -59,8 +59,8 @@ package struct DriveClient: Sendable {
     /// Gets the pages of a list one after the other, until `take` returns false.
     func pages(
         of path: [String], _ query: [(String, String)], about subject: String,
-        take: (EdgeAnswer) async throws(FileClientFault) -> Bool
-    ) async throws(FileClientFault) {
+        take: (EdgeAnswer) async throws(FileClientError) -> Bool
+    ) async throws(FileClientError) {
         var cursor: String?
         repeat {
             let place = cursor.map { [("cursor", $0)] } ?? []
@@ -78,7 +78,7 @@ package struct DriveClient: Sendable {
     static func list<Member>(
         _ name: String, in answer: EdgeAnswer, about subject: String,
         _ read: (JSONValue) -> Member?
-    ) throws(FileClientFault) -> [Member] {
+    ) throws(FileClientError) -> [Member] {
         guard case .array(let values)? = JSONValue(answer.body)?[name] else {
             throw .malformedAnswer(subject: subject)
         }
@@ -89,7 +89,7 @@ package struct DriveClient: Sendable {
 
     static func file(
         in answer: EdgeAnswer, about subject: String
-    ) throws(FileClientFault) -> DriveFile {
+    ) throws(FileClientError) -> DriveFile {
         guard let value = JSONValue(answer.body), let file = DriveFile(value) else {
             throw .malformedAnswer(subject: subject)
         }
@@ -97,16 +97,16 @@ package struct DriveClient: Sendable {
     }
 
     /// Ends the session. Every edge refuses it within a second.
-    package func signOut() async throws(FileClientFault) {
-        do throws(FileClientFault) {
+    package func signOut() async throws(FileClientError) {
+        do throws(FileClientError) {
             _ = try await self.ask(.delete, ["sessions", "current"], about: "the session")
         } catch .sessionEnded {}
     }
 
     // MARK: - Finding
 
-    /// The names of the drives that the person may see as a whole, their own first.
-    package func names() async throws(FileClientFault) -> [String] {
+    /// The names of the drives that the user may see as a whole, their own first.
+    package func names() async throws(FileClientError) -> [String] {
         let subject = "the list of drives"
         let answer = try await self.ask(.get, ["drives"], about: subject)
         return try Self.list("drives", in: answer, about: subject) { $0["name"]?.text }
@@ -114,12 +114,12 @@ package struct DriveClient: Sendable {
 
     /// A file or folder by its path, or by its id. Returns nil if no drive has the name that the
     /// path begins with, so that it may be one of a bucket.
-    package func find(_ path: String) async throws(FileClientFault) -> DriveFile? {
-        do throws(FileClientFault) {
+    package func find(_ path: String) async throws(FileClientError) -> DriveFile? {
+        do throws(FileClientError) {
             let answer = try await self.ask(.get, ["files"], query: [("path", path)], about: path)
             return try Self.file(in: answer, about: path)
         } catch .refused(let refusal, let subject) where refusal.code == "no-such-file" {
-            // Edges don't say whether there is a drive that the person can't see.
+            // Edges don't say whether there is a drive that the user can't see.
             let start = path.splitBytes(separator: "/").first.map(String.init) ?? ""
             if !start.contains(":"), try await !self.names().contains(start) { return nil }
             throw .refused(refusal, subject: subject)
@@ -127,7 +127,7 @@ package struct DriveClient: Sendable {
     }
 
     /// The same for a path that must lead into a drive.
-    package func existing(_ path: String) async throws(FileClientFault) -> DriveFile {
+    package func existing(_ path: String) async throws(FileClientError) -> DriveFile {
         guard let file = try await self.find(path) else { throw .noSuchDrive(path: path) }
         return file
     }
@@ -135,7 +135,7 @@ package struct DriveClient: Sendable {
     // MARK: - Versions
 
     /// The present version of a file, and those that others took the place of, the latest first.
-    package func versions(of file: DriveFile) async throws(FileClientFault) -> [ListedVersion] {
+    package func versions(of file: DriveFile) async throws(FileClientError) -> [ListedVersion] {
         let answer = try await self.ask(.get, ["files", file.id, "versions"], about: file.path)
         let key = file.remotePath.key
         let older = try Self.list("versions", in: answer, about: file.path) { value in
@@ -154,9 +154,9 @@ package struct DriveClient: Sendable {
     }
 
     /// Permanently deletes one old version of a file, or all of them if `version` is `nil`.
-    package func delete(version: String?, of file: DriveFile) async throws(FileClientFault) {
+    package func delete(version: String?, of file: DriveFile) async throws(FileClientError) {
         let path = ["files", file.id, "versions"] + (version.map { [$0] } ?? [])
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             _ = try await self.ask(.delete, path, about: file.path)
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" && version != nil {
             throw .noSuchVersion(file.remotePath)
@@ -167,8 +167,8 @@ package struct DriveClient: Sendable {
     /// as a version.
     package func restore(
         version: String, of file: DriveFile
-    ) async throws(FileClientFault) {
-        do throws(FileClientFault) {
+    ) async throws(FileClientError) {
+        do throws(FileClientError) {
             _ = try await self.ask(
                 .post, ["files", file.id, "versions", version, "restore"], about: file.path)
         } catch .refused(let refusal, _) where refusal.code == "no-such-file" {

@@ -1,22 +1,22 @@
-import Documents
+import Formats
 import Primitives
 
 /// A file or folder in a drive, as the files API describes it.
 package struct DriveFile: Equatable, Sendable {
     /// Such as `ada:1k9x`. It never changes.
     package let id: String
-    /// Begins with the name of the drive, or with the id of the topmost folder that the person may
+    /// Begins with the name of the drive, or with the id of the topmost folder that the user may
     /// see.
     package let path: String
     package let name: String
     package let isFolder: Bool
-    /// Of a folder: of everything in it. 0 for a person who may only add files.
+    /// Of a folder: of everything in it. 0 for a user who may only add files.
     package let sizeBytes: UInt64
     /// The number of files in a folder; 1 for a file.
     package let fileCount: Int
     /// The number of folders in a folder.
     package let folderCount: Int
-    /// The person or team whose drive it is in.
+    /// The user or team whose drive it is in.
     package let owner: String
     /// When it was last changed, as the edge wrote it: `2026-01-31T12:00:00.000Z`.
     package let updated: String
@@ -73,7 +73,7 @@ package struct DriveFile: Equatable, Sendable {
     }
 }
 
-/// A path in a drive as a person writes it: `ada/photos/a.jpg`, or `ada:1k9x/a.jpg` from a folder's
+/// A path in a drive as a user writes it: `ada/photos/a.jpg`, or `ada:1k9x/a.jpg` from a folder's
 /// id on.
 package struct DrivePath: Sendable {
     private let words: [String]

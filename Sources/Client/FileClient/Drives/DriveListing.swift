@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -35,7 +35,7 @@ package struct DriveListing {
     /// - Parameters:
     ///   - isDeep: whether to list also what is in the folders. Otherwise they are common prefixes.
     ///   - token: `next` of the previous page.
-    func page(isDeep: Bool, after token: String?) async throws(FileClientFault) -> ListingPage {
+    func page(isDeep: Bool, after token: String?) async throws(FileClientError) -> ListingPage {
         var folders: [Folder]
         if let token {
             guard let known = Self.folders(in: token) else {
@@ -58,12 +58,12 @@ package struct DriveListing {
 
     private typealias Children = (files: [DriveFile], next: String?)
 
-    private func children(of folders: [Folder]) async -> [Result<Children, FileClientFault>] {
+    private func children(of folders: [Folder]) async -> [Result<Children, FileClientError>] {
         let (drives, subject) = (self.drives, self.path.description)
-        return await withTaskGroup(of: (Int, Result<Children, FileClientFault>).self) { group in
+        return await withTaskGroup(of: (Int, Result<Children, FileClientError>).self) { group in
             for (place, folder) in folders.enumerated() {
                 group.addTask {
-                    do throws(FileClientFault) {
+                    do throws(FileClientError) {
                         let children = try await drives.children(
                             ofFolder: folder.id, after: folder.cursor, about: subject)
                         return (place, .success(children))
@@ -111,7 +111,7 @@ package struct DriveListing {
     }
 
     /// The folder in which the keys with the wanted prefix are; nil if there is none.
-    private func first() async throws(FileClientFault) -> Folder? {
+    private func first() async throws(FileClientError) -> Folder? {
         let names = self.path.key.utf8.split(
             separator: .slash, omittingEmptySubsequences: false
         ).dropLast()
@@ -146,12 +146,12 @@ extension DriveClient {
     /// One page of the files and folders in a folder, and where the next begins.
     func children(
         ofFolder id: String, after cursor: String?, about subject: String
-    ) async throws(FileClientFault) -> (files: [DriveFile], next: String?) {
+    ) async throws(FileClientError) -> (files: [DriveFile], next: String?) {
         let place = cursor.map { [("cursor", $0)] } ?? []
-        let fields = "id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash"
+        let headers = "id,path,kind,name,size,files,folders,updated_at,modified_at,content_hash"
         let answer = try await self.ask(
             .get, ["files", id, "children"],
-            query: [("limit", "\(TransferBounds.pageKeys)"), ("fields", fields)] + place,
+            query: [("limit", "\(TransferBounds.pageKeys)"), ("fields", headers)] + place,
             about: subject)
         guard let page = JSONValue(answer.body), case .array(let values)? = page["files"],
             case let files = values.compactMap(DriveFile.init), files.count == values.count
@@ -160,8 +160,8 @@ extension DriveClient {
     }
 
     /// The file or folder with a path; nil if there is none.
-    func file(at path: RemotePath) async throws(FileClientFault) -> DriveFile? {
-        do throws(FileClientFault) {
+    func file(at path: RemotePath) async throws(FileClientError) -> DriveFile? {
+        do throws(FileClientError) {
             return try await self.find(path.description)
         } catch .refused(let refusal, _) where refusal.isMissingFile { return nil }
     }

@@ -46,13 +46,13 @@ package struct CloudFrontURL: Sendable {
     }
 
     /// For the first byte, because a response to HEAD would have no reason for a refusal.
-    func firstByte() throws(FieldFault) -> OutgoingRequest {
-        var fields = FieldBlock()
-        try fields.add("Range", "bytes=0-0")
+    func firstByte() throws(HeaderError) -> OutgoingRequest {
+        var headers = HeaderBlock()
+        try headers.add("Range", "bytes=0-0")
         return try OutgoingRequest(
             .get,
             target: String(
                 decoding: self.rawPath + [UInt8(ascii: "?")] + self.rawQuery, as: UTF8.self),
-            host: self.edge.host, fields: fields)
+            host: self.edge.host, headers: headers)
     }
 }

@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -14,7 +14,7 @@ package struct LinkClient: Sendable {
     let jobs: Int
 
     /// Asks an edge for a link. The edge asks a meta node to sign it.
-    package func create(_ wanted: LinkTerms) async throws(FileClientFault) -> SignedLink {
+    package func create(_ wanted: LinkTerms) async throws(FileClientError) -> SignedLink {
         let isFolder = wanted.scope == .prefix
         var request = EdgeRequest(
             .post, prefix: "/f/",
@@ -33,12 +33,12 @@ package struct LinkClient: Sendable {
     /// Links to objects with the keys `path.key` and eight digits, from 00000000 on, in order.
     package func create(
         _ wanted: LinkTerms, count: Int
-    ) async throws(FileClientFault) -> [SignedLink] {
+    ) async throws(FileClientError) -> [SignedLink] {
         var links: [SignedLink] = []
         for start in stride(from: 0, to: count, by: self.jobs) {
             let numbers = start..<min(count, start + self.jobs)
             let made = await withTaskGroup(
-                of: (Int, Result<SignedLink, FileClientFault>).self
+                of: (Int, Result<SignedLink, FileClientError>).self
             ) { group in
                 for number in numbers {
                     var numbered = wanted
@@ -47,7 +47,7 @@ package struct LinkClient: Sendable {
                     let request = numbered
                     group.addTask { (number, await self.linkResult(request)) }
                 }
-                var made: [(Int, Result<SignedLink, FileClientFault>)] = []
+                var made: [(Int, Result<SignedLink, FileClientError>)] = []
                 for await link in group { made.append(link) }
                 return made.sorted { $0.0 < $1.0 }
             }
@@ -56,8 +56,8 @@ package struct LinkClient: Sendable {
         return links
     }
 
-    private func linkResult(_ request: LinkTerms) async -> Result<SignedLink, FileClientFault> {
-        do throws(FileClientFault) { return .success(try await self.create(request)) } catch {
+    private func linkResult(_ request: LinkTerms) async -> Result<SignedLink, FileClientError> {
+        do throws(FileClientError) { return .success(try await self.create(request)) } catch {
             return .failure(error)
         }
     }
@@ -69,12 +69,12 @@ package struct LinkClient: Sendable {
 
     /// Revokes a link. Only the bucket's owner may do this. A second later no edge accepts the
     /// link.
-    package func revoke(_ url: LinkURL) async throws(FileClientFault) {
+    package func revoke(_ url: LinkURL) async throws(FileClientError) {
         _ = try await self.edges.fetch(Self.request(about: url, ("revoke", "link")))
     }
 
     /// Asks an edge whether a link is valid for this machine.
-    package func standing(of url: LinkURL) async throws(FileClientFault) -> LinkStanding {
+    package func standing(of url: LinkURL) async throws(FileClientError) -> LinkStanding {
         var request = Self.request(about: url, ("check", "link"))
         request.acceptedRefusals = [.forbidden]
         let answer = try await self.edges.fetch(request)
@@ -83,9 +83,9 @@ package struct LinkClient: Sendable {
     }
 
     /// Whether a new link finds its object. True as well if this machine may not use the link.
-    package func hasTarget(_ link: SignedLink) async throws(FileClientFault) -> Bool {
+    package func hasTarget(_ link: SignedLink) async throws(FileClientError) -> Bool {
         let url: LinkURL
-        do throws(LinkURL.Fault) { url = try LinkURL(link.target) } catch {
+        do throws(LinkURL.Failure) { url = try LinkURL(link.target) } catch {
             throw .malformedAnswer(subject: link.target)
         }
         var request = EdgeRequest(.head, RemotePath(bucket: url.target))
@@ -103,7 +103,7 @@ package struct LinkClient: Sendable {
     }
 
     /// Revokes every link into a bucket that was made so far.
-    package func revokeAll(into bucket: String) async throws(FileClientFault) {
+    package func revokeAll(into bucket: String) async throws(FileClientError) {
         _ = try await self.edges.fetch(
             EdgeRequest(
                 .post, prefix: "/f/", RemotePath(bucket: bucket), query: [("revoke", "all")]))
@@ -111,7 +111,7 @@ package struct LinkClient: Sendable {
 
     /// Revokes a signed URL and all others with the same terms. Only the bucket's owner may do
     /// this.
-    package func revoke(_ url: CloudFrontURL) async throws(FileClientFault) {
+    package func revoke(_ url: CloudFrontURL) async throws(FileClientError) {
         let number = url.claim.number(
             for: url.request(now: self.environment.wallClock), sha256: SHA256.hash)
         var request = EdgeRequest(.post, prefix: "/f/", RemotePath(bucket: ""))
@@ -125,13 +125,13 @@ package struct LinkClient: Sendable {
     }
 
     /// Opens a signed URL to find out whether it works.
-    package func standing(of url: CloudFrontURL) async throws(FileClientFault) -> LinkStanding {
+    package func standing(of url: CloudFrontURL) async throws(FileClientError) -> LinkStanding {
         let request: OutgoingRequest
-        do throws(FieldFault) { request = try url.firstByte() } catch {
+        do throws(HeaderError) { request = try url.firstByte() } catch {
             throw .unsendable(subject: url.target)
         }
         let answer: (status: Status, body: [UInt8])
-        do throws(HTTPClientFault) {
+        do throws(HTTPClientError) {
             let response = try await self.edges.exchange(request, with: url.edge)
             answer = (
                 response.head.status,

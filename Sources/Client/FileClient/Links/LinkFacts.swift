@@ -1,8 +1,8 @@
-import Documents
+import Formats
 import Primitives
 import Signing
 
-/// What a link allows, for people and programs.
+/// What a link allows, for users and programs.
 package struct LinkFacts: Encodable, Equatable, Sendable {
     package enum Scope: String, Encodable, Sendable {
         case exact

@@ -1,14 +1,14 @@
 import Primitives
 import Signing
 
-/// A link as a person received it: a URL, or its part after the edge's address.
+/// A link as a user received it: a URL, or its part after the edge's address.
 package struct LinkURL: Sendable {
     /// The part after `/f/`, as the URL writes it.
     package let rawPath: [UInt8]
     package let rawQuery: [UInt8]
     package let link: Link
 
-    package enum Fault: Error, Equatable, CustomStringConvertible {
+    package enum Failure: Error, Equatable, CustomStringConvertible {
         case notALink
         /// It has the form of a link, but no edge would have made it.
         case malformed
@@ -22,7 +22,7 @@ package struct LinkURL: Sendable {
         }
     }
 
-    package init(_ text: String) throws(Fault) {
+    package init(_ text: String) throws(Failure) {
         var rest = text.utf8[...]
         for scheme in ["http://", "https://"] where text.hasPrefix(scheme) {
             rest = rest.dropFirst(scheme.utf8.count).drop { $0 != .slash }

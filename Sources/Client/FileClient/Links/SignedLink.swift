@@ -37,7 +37,7 @@ package struct LinkTerms: Sendable {
     /// Edges sign links for a week at most.
     package static let expiresRange: ClosedRange<Int64> = 1...604_800
     /// Links asked for in one call.
-    package static let mostLinks = 1_000_000
+    package static let maxLinks = 1_000_000
 
     package init(
         _ path: RemotePath, scope: Scope = .exact, methods: [String] = ["GET"],

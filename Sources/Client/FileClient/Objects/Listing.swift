@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Primitives
 
 /// An object in a listing.

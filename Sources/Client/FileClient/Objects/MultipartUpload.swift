@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import Primitives
@@ -59,7 +59,7 @@ struct MultipartUpload: Sendable {
     }
 
     /// The parts that the cluster has, by number; nil if the upload does not exist.
-    func parts() async throws(FileClientFault) -> [Int: UploadedPart]? {
+    func parts() async throws(FileClientError) -> [Int: UploadedPart]? {
         var parts: [Int: UploadedPart] = [:]
         var marker = 0
         while true {
@@ -86,15 +86,15 @@ struct MultipartUpload: Sendable {
     func put(
         part number: Int, _ hash: [UInt8], sizeBytes: UInt64, subject: String,
         body: () -> RequestBody
-    ) async throws(FileClientFault) -> String {
+    ) async throws(FileClientError) -> String {
         var request = self.request(forPart: number)
         request.subject = subject
         request.payload = .hash(hash)
-        request.fields = [("x-amz-checksum-sha256", Base64.encode(hash))]
+        request.headers = [("x-amz-checksum-sha256", Base64.encode(hash))]
         var attempts = self.edges.attempts()
         let response = try await self.edges.send(
             request, &attempts, bodyBytes: sizeBytes, body: body)
-        let etag = response.head.fields.text("etag") ?? ""
+        let etag = response.head.headers.text("etag") ?? ""
         await EdgeClient.readAway(response)
         return etag
     }
@@ -103,7 +103,7 @@ struct MultipartUpload: Sendable {
     ///
     /// - Parameter checksum: the composite SHA-256 that the edge must compute; nil if those of the
     ///   parts are unknown.
-    func complete(_ parts: [UploadedPart], checksum: String?) async throws(FileClientFault) {
+    func complete(_ parts: [UploadedPart], checksum: String?) async throws(FileClientError) {
         var document = XMLWriter(hasDeclaration: false)
         document.element("CompleteMultipartUpload") { xml in
             for part in parts {
@@ -116,8 +116,8 @@ struct MultipartUpload: Sendable {
         }
         var request = EdgeRequest(.post, self.object, query: [("uploadId", self.id)])
         let sizeBytes = parts.reduce(0) { $0 + $1.sizeBytes }
-        request.fields = [("x-amz-mp-object-size", "\(sizeBytes)")]
-        if let checksum { request.fields.append(("x-amz-checksum-sha256", checksum)) }
+        request.headers = [("x-amz-mp-object-size", "\(sizeBytes)")]
+        if let checksum { request.headers.append(("x-amz-checksum-sha256", checksum)) }
         let answer = try await self.edges.fetch(request, body: document.bytes)
         guard answer.document?.name == "CompleteMultipartUploadResult" else {
             throw .malformedAnswer(subject: self.object.description)
@@ -125,7 +125,7 @@ struct MultipartUpload: Sendable {
     }
 
     /// Aborts the upload with all its parts, if it exists.
-    func abort() async throws(FileClientFault) {
+    func abort() async throws(FileClientError) {
         var request = EdgeRequest(.delete, self.object, query: [("uploadId", self.id)])
         request.acceptedRefusals = [.notFound]
         _ = try await self.edges.fetch(request)
@@ -133,7 +133,7 @@ struct MultipartUpload: Sendable {
 
     /// The same after a failure, which is more important to report than that of the abort.
     func abandon() async {
-        do throws(FileClientFault) { try await self.abort() } catch {
+        do throws(FileClientError) { try await self.abort() } catch {
             // The cluster aborts uploads that receive no part for a week.
         }
     }

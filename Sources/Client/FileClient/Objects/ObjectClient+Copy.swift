@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -10,7 +10,7 @@ extension ObjectClient {
     /// Copies an object inside the cluster, if it is still the version with this entity tag.
     func copy(
         _ source: RemotePath, etag: String, sizeBytes: UInt64, to target: RemotePath
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         if source.isFolder, sizeBytes == 0, target.isFolder {
             return try await self.copyFolder(source, to: target)
         }
@@ -30,7 +30,7 @@ extension ObjectClient {
             return try await self.copyInParts(source, etag: etag, to: target)
         }
         var request = EdgeRequest(.put, target)
-        request.fields = Self.copyFields(source, etag: etag)
+        request.headers = Self.copyHeaders(source, etag: etag)
         request.subject = source.description
         _ = try await self.expectingSameVersion(of: source, request)
     }
@@ -38,10 +38,10 @@ extension ObjectClient {
     /// Copies an empty folder, which drives list as a key and cannot copy by it. In a bucket it may be any object.
     private func copyFolder(
         _ source: RemotePath, to target: RemotePath
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         if source.home == .bucket, target.home == .bucket {
             var request = EdgeRequest(.put, target)
-            request.fields = [("x-amz-copy-source", Self.copySource(source))]
+            request.headers = [("x-amz-copy-source", Self.copySource(source))]
             request.acceptedRefusals = [.notFound]
             if try await self.edges.fetch(request).head.status.isSuccess { return }
         }
@@ -49,7 +49,7 @@ extension ObjectClient {
     }
 
     /// Makes an empty folder: in a bucket, an object whose key ends in a slash.
-    func makeFolder(_ path: RemotePath) async throws(FileClientFault) {
+    func makeFolder(_ path: RemotePath) async throws(FileClientError) {
         guard path.home == .bucket else {
             return try await self.drives.makeFolder(path.description)
         }
@@ -60,24 +60,24 @@ extension ObjectClient {
     /// this copies in parts, and no single request takes long.
     private func copyInParts(
         _ source: RemotePath, etag: String, to target: RemotePath
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         guard let facts = try await self.facts(source) else { throw .nothingThere(source) }
         guard facts.etag == etag else { throw .changedWhileRead(source) }
         let plan = PartPlan(sizeBytes: facts.sizeBytes, wanted: Self.copyPartBytes)
         let ownField = "\(PartPlan.metadataField)"
-        let fields =
-            facts.fields.filter { $0.name != ownField }
+        let headers =
+            facts.headers.filter { $0.name != ownField }
             + (facts.contentType.map { [("content-type", $0)] } ?? [])
         let upload = try await self.openUpload(
-            of: target, partBytes: plan.partBytes, fields: fields)
-        do throws(FileClientFault) {
+            of: target, partBytes: plan.partBytes, headers: headers)
+        do throws(FileClientError) {
             var parts: [UploadedPart] = []
             for index in 0..<plan.partCount {
                 let range = plan.range(index)
                 var request = upload.request(forPart: index + 1)
                 request.subject = source.description
-                request.fields =
-                    Self.copyFields(source, etag: etag) + [
+                request.headers =
+                    Self.copyHeaders(source, etag: etag) + [
                         (
                             "x-amz-copy-source-range",
                             "bytes=\(range.lowerBound)-\(range.upperBound - 1)"
@@ -100,15 +100,15 @@ extension ObjectClient {
     }
 
     /// Makes an older version of an object the current one.
-    func copy(version: String, of path: RemotePath) async throws(FileClientFault) {
+    func copy(version: String, of path: RemotePath) async throws(FileClientError) {
         var request = EdgeRequest(.put, path)
-        request.fields = [
+        request.headers = [
             ("x-amz-copy-source", Self.copySource(path) + "?versionId=\(version)")
         ]
         _ = try await self.edges.fetch(request)
     }
 
-    private static func copyFields(
+    private static func copyHeaders(
         _ source: RemotePath, etag: String
     ) -> [(name: String, value: String)] {
         [
@@ -125,8 +125,8 @@ extension ObjectClient {
 
     func expectingSameVersion(
         of source: RemotePath, _ request: EdgeRequest
-    ) async throws(FileClientFault) -> EdgeAnswer {
-        do throws(FileClientFault) { return try await self.edges.fetch(request) } catch {
+    ) async throws(FileClientError) -> EdgeAnswer {
+        do throws(FileClientError) { return try await self.edges.fetch(request) } catch {
             if case .refused(let refusal, _) = error, refusal.status == 412 {
                 throw .changedWhileRead(source)
             }

@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -12,7 +12,7 @@ struct ObjectToRemove: Hashable, Sendable {
 
 extension ObjectClient {
     /// Removes one object, which need not exist, or an empty bucket.
-    package func remove(_ path: RemotePath) async throws(FileClientFault) {
+    package func remove(_ path: RemotePath) async throws(FileClientError) {
         guard path.home != .sharedDrive else {
             if let file = try await self.drives.file(at: path) {
                 try await self.drives.delete(file)
@@ -23,7 +23,7 @@ extension ObjectClient {
     }
 
     /// The same. Throws if the path is a folder.
-    package func removeOne(_ path: RemotePath) async throws(FileClientFault) {
+    package func removeOne(_ path: RemotePath) async throws(FileClientError) {
         if !path.isBucket || path.home == .sharedDrive, try await self.head(path) == nil,
             try await self.isFolder(path)
         {
@@ -33,11 +33,11 @@ extension ObjectClient {
     }
 
     /// Removes an object if it is still the version with this entity tag.
-    func remove(_ path: RemotePath, etag: String) async throws(FileClientFault) {
+    func remove(_ path: RemotePath, etag: String) async throws(FileClientError) {
         // Only what is empty is deleted by the key of a folder.
         guard path.home != .sharedDrive, !path.isFolder else { return try await self.remove(path) }
         var request = EdgeRequest(.delete, path)
-        request.fields = [("if-match", etag)]
+        request.headers = [("if-match", etag)]
         // Another client has removed it already.
         request.acceptedRefusals = [.notFound]
         _ = try await self.expectingSameVersion(of: path, request)
@@ -56,7 +56,7 @@ extension ObjectClient {
     /// Removes objects with one request. Returns why some of them could not be removed.
     func remove(
         _ objects: ArraySlice<ObjectToRemove>, in bucket: String
-    ) async throws(FileClientFault) -> [FileClientFault] {
+    ) async throws(FileClientError) -> [FileClientError] {
         var xml = XMLWriter(hasDeclaration: false)
         xml.element("Delete") { xml in
             xml.element("Quiet", true)
@@ -70,7 +70,7 @@ extension ObjectClient {
         let body = xml.bytes
         let path = RemotePath(bucket: bucket)
         var request = EdgeRequest(.post, path, query: [("delete", "")])
-        request.fields = [("content-md5", Base64.encode(MD5.hash(body)))]
+        request.headers = [("content-md5", Base64.encode(MD5.hash(body)))]
         let answer = try await self.edges.fetch(request, body: body)
         guard let document = answer.document, document.name == "DeleteResult" else {
             throw .malformedAnswer(subject: bucket)

@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -9,7 +9,7 @@ import Signing
 extension ObjectClient {
     /// Puts a small object from memory. Returns when an edge has confirmed it. After a fault the
     /// object may have been stored, unless an edge refused it.
-    package func put(bytes: [UInt8], as object: RemotePath) async throws(FileClientFault) {
+    package func put(bytes: [UInt8], as object: RemotePath) async throws(FileClientError) {
         let hash = SHA256.hash(bytes)
         if object.home == .sharedDrive {
             return try await self.put(
@@ -18,7 +18,7 @@ extension ObjectClient {
             ) { .bytes(bytes) }
         }
         var request = EdgeRequest(.put, object)
-        request.fields = ContentType.fields(for: object)
+        request.headers = ContentType.headers(for: object)
         request.payload = .hash(hash)
         var attempts = self.edges.attempts()
         let response = try await self.edges.send(
@@ -33,30 +33,30 @@ extension ObjectClient {
     ///   - path: of the file, for messages.
     func put(
         _ source: UploadSource, path: String, as object: RemotePath, _ details: FileDetails
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         // S3 has no place for the executable bit.
         if object.home == .sharedDrive || object.home == .ownDrive && details.isExecutable {
             let hash: [UInt8]
-            do throws(FileFault) { hash = try await source.hash() } catch { throw .file(error) }
+            do throws(FileError) { hash = try await source.hash() } catch { throw .file(error) }
             return try await self.put(
                 toDrive: object, subject: path, details, hash, sizeBytes: source.sizeBytes
             ) { source.body() }
         }
         var request = EdgeRequest(.put, object)
         request.subject = path
-        request.fields = ContentType.fields(for: object) + details.fields
+        request.headers = ContentType.headers(for: object) + details.headers
         // Without TLS the body's hash must be signed, since others could change the body. With TLS
         // a large file is read only once.
         if self.edges.isSecure, source.sizeBytes > TransferBounds.readTwiceBytes {
             request.payload = .unsigned
         } else {
-            do throws(FileFault) { request.payload = .hash(try await source.hash()) } catch {
+            do throws(FileError) { request.payload = .hash(try await source.hash()) } catch {
                 throw .file(error)
             }
         }
         var attempts = self.edges.attempts()
         let response: HTTPClientResponse
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             response = try await self.edges.send(
                 request, &attempts, bodyBytes: source.sizeBytes
             ) { source.body() }
@@ -72,13 +72,13 @@ extension ObjectClient {
     private func put(
         toDrive target: RemotePath, subject: String, _ details: FileDetails, _ hash: [UInt8],
         sizeBytes: UInt64, body: () -> RequestBody
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         var path = target
         path.home = .sharedDrive
         var request = EdgeRequest(
             .put, path, query: details.query.map { ($0.name, $0.value) })
         request.subject = subject
-        request.fields = ContentType.fields(for: target)
+        request.headers = ContentType.headers(for: target)
         request.payload = .hash(hash)
         let answer = try await self.edges.fetch(request, bodyBytes: sizeBytes, body: body)
         guard (1...ContentCheck.driveBlockBytes).contains(sizeBytes),
@@ -94,10 +94,10 @@ extension ObjectClient {
     /// states one, otherwise the MD5 in the ETag.
     private static func confirm(
         _ response: HTTPClientResponse, hash: [UInt8]?, md5: [UInt8]?, _ object: RemotePath
-    ) async throws(FileClientFault) {
-        let fields = response.head.fields
-        let stored = fields.text("x-holdfast-sha256")?.lowercased()
-        let storedMD5 = fields.text("etag").flatMap(ContentCheck.md5(inETag:))
+    ) async throws(FileClientError) {
+        let headers = response.head.headers
+        let stored = headers.text("x-holdfast-sha256")?.lowercased()
+        let storedMD5 = headers.text("etag").flatMap(ContentCheck.md5(inETag:))
         let pairs = [(hash, stored), (stored == nil ? md5 : nil, storedMD5)]
         for case (let sent?, let stored?) in pairs where Hex.encode(sent) != stored {
             throw .storedDifferently(
@@ -108,13 +108,13 @@ extension ObjectClient {
 
     /// Opens an upload whose parts state their SHA-256.
     ///
-    /// - Parameter fields: of the object, besides the size of its parts.
+    /// - Parameter headers: of the object, besides the size of its parts.
     func openUpload(
-        of object: RemotePath, partBytes: UInt64, fields: [(name: String, value: String)] = []
-    ) async throws(FileClientFault) -> MultipartUpload {
+        of object: RemotePath, partBytes: UInt64, headers: [(name: String, value: String)] = []
+    ) async throws(FileClientError) -> MultipartUpload {
         var request = EdgeRequest(.post, object, query: [("uploads", "")])
-        request.fields =
-            ContentType.fields(for: object) + fields + [
+        request.headers =
+            ContentType.headers(for: object) + headers + [
                 ("x-amz-checksum-algorithm", "SHA256"),
                 ("\(PartPlan.metadataField)", "\(partBytes)"),
             ]

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -20,7 +20,7 @@ package struct ObjectClient: Sendable {
     // MARK: - Buckets
 
     /// All buckets that the access key may see.
-    package func buckets() async throws(FileClientFault) -> [ListedBucket] {
+    package func buckets() async throws(FileClientError) -> [ListedBucket] {
         let answer = try await self.edges.fetch(.buckets)
         guard let document = answer.document, document.name == "ListAllMyBucketsResult"
         else { throw .malformedAnswer(subject: EdgeRequest.buckets.subject) }
@@ -31,14 +31,14 @@ package struct ObjectClient: Sendable {
     }
 
     /// Creates the bucket of a path if it does not exist. Drives exist.
-    package func ensureBucket(of path: RemotePath) async throws(FileClientFault) {
+    package func ensureBucket(of path: RemotePath) async throws(FileClientError) {
         if path.home == .bucket { try await self.ensureBucket(path.bucket) }
     }
 
     /// Creates the bucket if it does not exist. Returns whether it did so. If the access key may
     /// not see the bucket, the first write fails.
     @discardableResult
-    package func ensureBucket(_ bucket: String) async throws(FileClientFault) -> Bool {
+    package func ensureBucket(_ bucket: String) async throws(FileClientError) -> Bool {
         let path = RemotePath(bucket: bucket)
         var look = EdgeRequest(.head, path)
         look.acceptedRefusals = [.notFound, .forbidden]
@@ -63,7 +63,7 @@ package struct ObjectClient: Sendable {
     package func list(
         _ path: RemotePath, delimiter: String? = nil, after token: String? = nil,
         needsHashes: Bool = false
-    ) async throws(FileClientFault) -> ListingPage {
+    ) async throws(FileClientError) -> ListingPage {
         guard path.home == .bucket || (path.home == .ownDrive && !needsHashes) else {
             let listing = DriveListing(self.drives, path, foldersAtOnce: needsHashes ? 8 : 1)
             return try await listing.page(isDeep: delimiter == nil, after: token)
@@ -84,7 +84,7 @@ package struct ObjectClient: Sendable {
     }
 
     /// Whether there are objects in a folder of that name.
-    package func isFolder(_ path: RemotePath) async throws(FileClientFault) -> Bool {
+    package func isFolder(_ path: RemotePath) async throws(FileClientError) -> Bool {
         guard path.home != .sharedDrive else {
             return try await self.drives.file(at: path)?.isFolder ?? false
         }
@@ -93,7 +93,7 @@ package struct ObjectClient: Sendable {
 
     /// The object with exactly this key; nil if there is none, or if the access key may not read
     /// it. Responses to HEAD have no reason; the next request returns it.
-    func head(_ path: RemotePath) async throws(FileClientFault) -> ListedObject? {
+    func head(_ path: RemotePath) async throws(FileClientError) -> ListedObject? {
         var request = EdgeRequest(.head, path)
         // The files API answers with a conflict for a folder.
         request.acceptedRefusals = [.notFound, .forbidden, .conflict]
@@ -103,8 +103,8 @@ package struct ObjectClient: Sendable {
             throw .malformedAnswer(subject: path.description)
         }
         return ListedObject(
-            key: path.key, sizeBytes: size, lastModified: head.fields.text("last-modified") ?? "",
-            etag: head.fields.text("etag") ?? "")
+            key: path.key, sizeBytes: size, lastModified: head.headers.text("last-modified") ?? "",
+            etag: head.headers.text("etag") ?? "")
     }
 
     /// The properties of the object with exactly this key; nil if there is none.
@@ -112,9 +112,9 @@ package struct ObjectClient: Sendable {
     /// - Parameter version: nil: the current one.
     package func facts(
         _ path: RemotePath, version: String? = nil
-    ) async throws(FileClientFault) -> ObjectFacts? {
+    ) async throws(FileClientError) -> ObjectFacts? {
         var request = EdgeRequest(.head, path, query: Self.query(of: version))
-        request.fields = [Self.checksumMode]
+        request.headers = [Self.checksumMode]
         request.acceptedRefusals = [.notFound, .conflict]
         let head = try await self.edges.fetch(request).head
         guard head.status.isSuccess else { return nil }
@@ -135,7 +135,7 @@ package struct ObjectClient: Sendable {
     /// folder to `show` as soon as it is counted, and the total last. Ends if `show` returns false.
     package func usage(
         of path: RemotePath, depth: Int, show: (Usage) -> Bool
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let folder = path.with(key: path.folderPrefix)
         var count = UsageCount(
             path.key.isEmpty ? path.bucket : folder.key, prefix: folder.key, depth: depth)

@@ -23,40 +23,40 @@ package struct ObjectFacts: Sendable {
     package let checksums: [(algorithm: String, value: String)]
     /// The user's metadata (`x-amz-meta-…`) and fields that describe the content (`cache-control`),
     /// in the order of the response.
-    package let fields: [(name: String, value: String)]
+    package let headers: [(name: String, value: String)]
     /// The check for the object's bytes.
     package internal(set) var check: ContentCheck
 
     init?(_ path: RemotePath, version: String?, _ head: ResponseHead) {
         guard let size = head.statedLength else { return nil }
-        let fields = head.fields
+        let headers = head.headers
         self.path = path
         self.version = version
         self.sizeBytes = size
-        let stored = fields.first("last-modified").flatMap(HTTPDate.parse)
-        self.lastModified = stored.map(Self.text) ?? fields.text("last-modified") ?? ""
+        let stored = headers.first("last-modified").flatMap(HTTPDate.parse)
+        self.lastModified = stored.map(Self.text) ?? headers.text("last-modified") ?? ""
         self.modified =
-            fields.first(named: Self.modifiedField)
+            headers.first(named: Self.modifiedField)
             .map { String(decoding: $0, as: UTF8.self) }
             .flatMap(Timestamp.nanoseconds(ofDecimalSeconds:)).map {
                 Timestamp(milliseconds: $0 / 1_000_000)
             } ?? stored
         self.stamp = FileStamp(sizeBytes: size, modified: self.modified, stored: stored)
-        self.isExecutable = Self.isExecutable(fields)
-        self.etag = fields.text("etag") ?? ""
-        self.contentType = fields.text("content-type")
-        self.sha256 = fields.text("x-holdfast-sha256")
+        self.isExecutable = Self.isExecutable(headers)
+        self.etag = headers.text("etag") ?? ""
+        self.contentType = headers.text("content-type")
+        self.sha256 = headers.text("x-holdfast-sha256")
         self.checksums = Self.algorithms.compactMap { algorithm in
-            fields.first(named: "x-amz-checksum-\(algorithm)").map {
+            headers.first(named: "x-amz-checksum-\(algorithm)").map {
                 (algorithm, String(decoding: $0, as: UTF8.self))
             }
         }
-        self.fields = (0..<fields.count).compactMap { index in
-            let name = String(decoding: fields.name(at: index), as: UTF8.self).lowercased()
+        self.headers = (0..<headers.count).compactMap { index in
+            let name = String(decoding: headers.name(at: index), as: UTF8.self).lowercased()
             let isKept = name.hasPrefix("x-amz-meta-") || Self.descriptions.contains(name)
-            return isKept ? (name, String(decoding: fields.value(at: index), as: UTF8.self)) : nil
+            return isKept ? (name, String(decoding: headers.value(at: index), as: UTF8.self)) : nil
         }
-        self.check = ContentCheck(announcedBy: fields)
+        self.check = ContentCheck(announcedBy: headers)
     }
 
     private static let algorithms = ["crc32", "crc32c", "crc64nvme", "sha1", "sha256"]
@@ -67,8 +67,8 @@ package struct ObjectFacts: Sendable {
     /// As rclone has it.
     private static let modifiedField = "x-amz-meta-mtime"
 
-    static func isExecutable(_ fields: Fields) -> Bool {
-        fields.text("x-amz-meta-executable") == "true"
+    static func isExecutable(_ headers: Headers) -> Bool {
+        headers.text("x-amz-meta-executable") == "true"
     }
 
     /// The field that gives an object the modification time of its file.

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import Primitives
 
@@ -13,7 +13,7 @@ package struct VersionClient: Sendable {
     /// - Parameter days: how long to keep them; nil: permanently. Applies to existing versions too.
     package func keep(
         in bucket: RemotePath, days: Int?
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         if let days {
             var document = XMLWriter(hasDeclaration: false)
             document.element("LifecycleConfiguration") { xml in
@@ -33,20 +33,20 @@ package struct VersionClient: Sendable {
     }
 
     /// Stops keeping older versions. Existing ones stay.
-    package func suspend(in bucket: RemotePath) async throws(FileClientFault) {
+    package func suspend(in bucket: RemotePath) async throws(FileClientError) {
         try await self.setVersioning("Suspended", of: bucket)
     }
 
     private func setVersioning(
         _ status: String, of bucket: RemotePath
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         var document = XMLWriter(hasDeclaration: false)
         document.element("VersioningConfiguration") { $0.element("Status", status) }
         _ = try await self.edges.fetch(
             EdgeRequest(.put, bucket, query: [("versioning", "")]), body: document.bytes)
     }
 
-    private func keepsVersions(_ bucket: RemotePath) async throws(FileClientFault) -> Bool {
+    private func keepsVersions(_ bucket: RemotePath) async throws(FileClientError) -> Bool {
         let answer = try await self.edges.fetch(
             EdgeRequest(.get, bucket, query: [("versioning", "")]))
         return answer.document?.first("Status")?.text == "Enabled"
@@ -55,7 +55,7 @@ package struct VersionClient: Sendable {
     /// One page of the versions of all keys that begin with `path.key`.
     package func list(
         _ path: RemotePath, after place: VersionListingPage.Place? = nil
-    ) async throws(FileClientFault) -> VersionListingPage {
+    ) async throws(FileClientError) -> VersionListingPage {
         var query = [
             ("versions", ""), ("encoding-type", "url"),
             ("max-keys", "\(TransferBounds.pageKeys)"), ("prefix", path.key),
@@ -78,7 +78,7 @@ package struct VersionClient: Sendable {
     /// - Returns: the version that was restored.
     package func restore(
         _ path: RemotePath, version: String?
-    ) async throws(FileClientFault) -> String {
+    ) async throws(FileClientError) -> String {
         let chosen: String
         if let version {
             chosen = version
@@ -95,7 +95,7 @@ package struct VersionClient: Sendable {
 
     private func latestKept(
         _ path: RemotePath
-    ) async throws(FileClientFault) -> ListedVersion? {
+    ) async throws(FileClientError) -> ListedVersion? {
         var place: VersionListingPage.Place?
         repeat {
             let page = try await self.list(path, after: place)
@@ -116,7 +116,7 @@ package struct VersionClient: Sendable {
     package func remove(
         _ path: RemotePath, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         var place: VersionListingPage.Place?
         var latest: ObjectToRemove?
         let failedBefore = progress.counts.filesFailed
@@ -151,13 +151,13 @@ package struct VersionClient: Sendable {
     private func remove(
         _ objects: [ObjectToRemove], in bucket: String, progress: TransferProgress,
         report: (TransferEvent) -> Void
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         for some in ObjectClient.removals(objects) {
             let left = try await self.objects.remove(some, in: bucket)
             for _ in 0..<(some.count - left.count) { progress.finished() }
-            for fault in left {
+            for error in left {
                 progress.failed(bytes: 0)
-                report(.failed(fault))
+                report(.failed(error))
             }
         }
     }

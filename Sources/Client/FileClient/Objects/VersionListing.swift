@@ -1,4 +1,4 @@
-import Documents
+import Formats
 
 /// A version of an object, or a delete marker, as a listing has it.
 package struct ListedVersion: Hashable, Sendable {

@@ -5,10 +5,10 @@ import Primitives
 package struct EdgeAttempts: Sendable {
     package struct Limits: Equatable, Sendable {
         /// Rounds after which the request is given up.
-        package var mostRounds = 16
+        package var maxRounds = 16
         /// Rounds that are always tried, however long they take.
-        package var leastRounds = 2
-        /// Since the first failure. It has no effect before `leastRounds` are done.
+        package var minRounds = 2
+        /// Since the first failure. It has no effect before `minRounds` are done.
         package var window: Duration = .seconds(60)
         package var firstPause: Duration = .milliseconds(100)
         package var longestPause: Duration = .seconds(2)
@@ -79,7 +79,7 @@ package struct EdgeAttempts: Sendable {
 
     private mutating func beginRound(since: Instant, now: Instant, jitter: UInt64) -> Step {
         self.completedRounds += 1
-        guard self.completedRounds < self.limits.mostRounds,
+        guard self.completedRounds < self.limits.maxRounds,
             let next = self.next(where: { !self.isExcluded[$0] })
         else { return .giveUp }
         var pause = self.limits.firstPause
@@ -87,7 +87,7 @@ package struct EdgeAttempts: Sendable {
         pause = min(pause, self.limits.longestPause)
         pause = pause / 2 + pause / 2 * Int(jitter % 1024) / 1024
         pause = max(pause, self.retryAfter ?? .zero)
-        if self.completedRounds >= self.limits.leastRounds,
+        if self.completedRounds >= self.limits.minRounds,
             (now - since) + pause > self.limits.window
         {
             return .giveUp

@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -17,7 +17,7 @@ struct EdgeAnswer {
     var document: XMLElement? { Self.document(self.body) }
 
     static func document(_ body: [UInt8]) -> XMLElement? {
-        do throws(XMLElement.Fault) { return try XMLElement.read(body) } catch { return nil }
+        do throws(XMLElement.Failure) { return try XMLElement.read(body) } catch { return nil }
     }
 }
 
@@ -58,7 +58,7 @@ final class EdgeClient: Sendable {
         self.environment = environment
         self.loop = loop
         var settings = HTTPClientSettings()
-        settings.leastBytesPerSecond = TransferBounds.leastBytesPerSecond
+        settings.minBytesPerSecond = TransferBounds.minBytesPerSecond
         self.http = HTTPClient(environment, loop: loop, security: security, settings: settings)
         let seed = environment.randomBytes(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
         var generator = SeededGenerator(seed: seed)
@@ -88,7 +88,7 @@ final class EdgeClient: Sendable {
     func fetch(
         _ request: EdgeRequest, body: [UInt8] = [],
         limitBytes: Int = TransferBounds.smallAnswerBytes
-    ) async throws(FileClientFault) -> EdgeAnswer {
+    ) async throws(FileClientError) -> EdgeAnswer {
         var request = request
         if !body.isEmpty { request.payload = .hash(SHA256.hash(body)) }
         return try await self.fetch(
@@ -100,12 +100,12 @@ final class EdgeClient: Sendable {
     func fetch(
         _ request: EdgeRequest, bodyBytes: UInt64,
         limitBytes: Int = TransferBounds.smallAnswerBytes, body: () -> RequestBody
-    ) async throws(FileClientFault) -> EdgeAnswer {
+    ) async throws(FileClientError) -> EdgeAnswer {
         var attempts = self.attempts()
         while true {
             let response = try await self.send(
                 request, &attempts, bodyBytes: bodyBytes, body: body)
-            do throws(HTTPClientFault) {
+            do throws(HTTPClientError) {
                 let body = try await response.collect(limit: limitBytes)
                 return EdgeAnswer(
                     head: response.head, body: body, edge: self.edges[attempts.edge])
@@ -124,11 +124,11 @@ final class EdgeClient: Sendable {
     func send(
         _ request: EdgeRequest, _ attempts: inout EdgeAttempts, bodyBytes: UInt64 = 0,
         body: () -> RequestBody = { .none }
-    ) async throws(FileClientFault) -> HTTPClientResponse {
+    ) async throws(FileClientError) -> HTTPClientResponse {
         while true {
             let edge = self.edges[attempts.edge]
             let outgoing: OutgoingRequest
-            do throws(FieldFault) {
+            do throws(HeaderError) {
                 outgoing = try self.signer.sign(
                     request, for: edge, at: self.environment.wallClock)
             } catch {
@@ -147,10 +147,10 @@ final class EdgeClient: Sendable {
 
     /// Waits for the next attempt after a response whose body broke off. Throws if there is none.
     func prepareNext(
-        _ attempts: inout EdgeAttempts, after fault: HTTPClientFault, of request: EdgeRequest
-    ) async throws(FileClientFault) {
+        _ attempts: inout EdgeAttempts, after error: HTTPClientError, of request: EdgeRequest
+    ) async throws(FileClientError) {
         let failure = try EdgeFailure(
-            fault, at: self.edges[attempts.edge], subject: request.subject)
+            error, at: self.edges[attempts.edge], subject: request.subject)
         try await self.prepareNext(&attempts, after: failure, of: request)
     }
 
@@ -158,7 +158,7 @@ final class EdgeClient: Sendable {
     func prepareNext(
         _ attempts: inout EdgeAttempts, after failure: EdgeFailure, _ reason: EdgeRefusal? = nil,
         of request: EdgeRequest
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let (edge, count) = (attempts.edge, attempts.attemptCount)
         let now = self.loop.now
         // An edge that returned one bad copy may be right about other objects.
@@ -180,7 +180,7 @@ final class EdgeClient: Sendable {
     }
 
     /// Waits before the state of some work in the cluster is asked for again.
-    func pause(_ duration: Duration) async throws(FileClientFault) {
+    func pause(_ duration: Duration) async throws(FileClientError) {
         do { try await self.loop.sleep(for: duration) } catch { throw .cancelled }
     }
 
@@ -188,7 +188,7 @@ final class EdgeClient: Sendable {
     func exchange(
         _ request: OutgoingRequest, with edge: EdgeAddress, body: RequestBody = .none,
         bodyBytes: UInt64 = 0
-    ) async throws(HTTPClientFault) -> HTTPClientResponse {
+    ) async throws(HTTPClientError) -> HTTPClientResponse {
         try await self.http.send(
             request, to: edge.endpoint, body: body,
             // An edge can refuse a large body before the client sends it.
@@ -199,8 +199,8 @@ final class EdgeClient: Sendable {
     private func attempt(
         _ outgoing: OutgoingRequest, _ request: EdgeRequest, _ edge: EdgeAddress,
         _ body: RequestBody, _ bodyBytes: UInt64
-    ) async throws(FileClientFault) -> Attempt {
-        do throws(HTTPClientFault) {
+    ) async throws(FileClientError) -> Attempt {
+        do throws(HTTPClientError) {
             let response = try await self.exchange(
                 outgoing, with: edge, body: body, bodyBytes: bodyBytes)
             guard let failure = EdgeFailure(response.head) else { return .answered(response) }
@@ -215,11 +215,11 @@ final class EdgeClient: Sendable {
     /// Returns a successful response, or a refusal that the caller accepts. Throws for others.
     private static func judge(
         _ response: HTTPClientResponse, _ request: EdgeRequest
-    ) async throws(FileClientFault) -> HTTPClientResponse {
+    ) async throws(FileClientError) -> HTTPClientResponse {
         let status = response.head.status
         if status.isSuccess || request.acceptedRefusals.contains(status) { return response }
         var body: [UInt8] = []
-        do throws(HTTPClientFault) {
+        do throws(HTTPClientError) {
             body = try await response.collect(limit: TransferBounds.smallAnswerBytes)
         } catch {
             // The reason did not arrive; the status is enough.
@@ -229,7 +229,7 @@ final class EdgeClient: Sendable {
 
     /// Reads the rest of a successful response, so that the connection can be used again.
     static func readAway(_ response: HTTPClientResponse) async {
-        do throws(HTTPClientFault) {
+        do throws(HTTPClientError) {
             _ = try await response.collect(limit: TransferBounds.smallAnswerBytes)
         } catch {
             response.close()

@@ -37,7 +37,7 @@ extension EdgeFailure {
     init?(_ head: ResponseHead) {
         switch head.status {
         case .unavailable, .tooManyRequests:
-            let seconds = head.fields.text("retry-after").flatMap { UInt32($0) }
+            let seconds = head.headers.text("retry-after").flatMap { UInt32($0) }
             self = .overloaded(retryAfter: seconds.map { .seconds(Int64($0)) })
         case .internalError, .badGateway, .gatewayTimeout, .requestTimeout:
             self = .failed(status: head.status.rawValue)
@@ -49,9 +49,9 @@ extension EdgeFailure {
     ///
     /// - Parameter subject: that of the request.
     init(
-        _ fault: HTTPClientFault, at edge: EdgeAddress, subject: String
-    ) throws(FileClientFault) {
-        switch fault {
+        _ error: HTTPClientError, at edge: EdgeAddress, subject: String
+    ) throws(FileClientError) {
+        switch error {
         case .connection(.refused), .connection(.unreachable): self = .unreachable
         case .connection(.insecure(let reason)): self = .untrusted(reason: reason)
         case .connection(.deadlineExceeded), .deadlineExceeded: self = .timedOut

@@ -9,7 +9,7 @@ struct EdgeRequest: Sendable {
     var rawPath: [UInt8]
     /// Not escaped, in order.
     var query: [(name: String, value: String)] = []
-    var fields: [(name: String, value: String)] = []
+    var headers: [(name: String, value: String)] = []
     var payload: SigV4Payload = .hash(Self.emptyHash)
     /// The subject of messages about this request.
     var subject: String

@@ -6,9 +6,9 @@ package struct RemotePath: Hashable, Sendable, CustomStringConvertible {
     package enum Home: Sendable {
         /// Over S3.
         case bucket
-        /// Over S3 and the files API. It belongs to the person who is signed in.
+        /// Over S3 and the files API. It belongs to the user who is signed in.
         case ownDrive
-        /// Only over the files API: the drive of another person or a team, or a folder by its id.
+        /// Only over the files API: the drive of another user or a team, or a folder by its id.
         case sharedDrive
     }
 

@@ -29,19 +29,19 @@ struct RequestSigner: Sendable {
     /// The request for `edge`. Throws if a head cannot contain it.
     func sign(
         _ request: EdgeRequest, for edge: EdgeAddress, at now: Timestamp
-    ) throws(FieldFault) -> OutgoingRequest {
+    ) throws(HeaderError) -> OutgoingRequest {
         var signable = SignableRequest(
             method: request.method.description, rawPath: request.rawPath,
             headers: [.init("host", edge.host)]
-                + request.fields.map { SignableRequest.Header($0.name, $0.value) })
+                + request.headers.map { SignableRequest.Header($0.name, $0.value) })
         for parameter in request.query { signable.append(parameter.name, parameter.value) }
         self.signer?.sign(&signable, payload: request.payload, at: now)
-        var block = FieldBlock()
+        var block = HeaderBlock()
         for header in signable.headers where header.name != "host" {
             try block.add(header.name, bytes: header.value[...])
         }
         if let token { try block.add("authorization", "Bearer \(token.secret)") }
         return try OutgoingRequest(
-            request.method, target: signable.target, host: edge.host, fields: block)
+            request.method, target: signable.target, host: edge.host, headers: block)
     }
 }

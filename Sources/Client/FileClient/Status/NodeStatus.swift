@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -101,7 +101,7 @@ package struct NodeStatus: Codable, Equatable, Sendable {
 }
 
 /// Why a node's status is not known.
-package enum NodeStatusFault: Error, Equatable, Sendable, CustomStringConvertible {
+package enum NodeStatusError: Error, Equatable, Sendable, CustomStringConvertible {
     case unreachable
     case noAnswer
     case refused(status: UInt16)
@@ -120,9 +120,9 @@ package enum NodeStatusFault: Error, Equatable, Sendable, CustomStringConvertibl
 /// The answer of one node.
 package struct AskedNode: Equatable, Sendable {
     package let address: SocketAddress
-    package let answer: Result<NodeStatus, NodeStatusFault>
+    package let answer: Result<NodeStatus, NodeStatusError>
 
-    package init(_ address: SocketAddress, _ answer: Result<NodeStatus, NodeStatusFault>) {
+    package init(_ address: SocketAddress, _ answer: Result<NodeStatus, NodeStatusError>) {
         self.address = address
         self.answer = answer
     }
@@ -156,18 +156,18 @@ package struct StatusClient: Sendable {
     }
 
     private func ask(_ address: SocketAddress) async -> AskedNode {
-        do throws(NodeStatusFault) {
+        do throws(NodeStatusError) {
             return AskedNode(address, .success(try await self.status(of: address)))
         } catch {
             return AskedNode(address, .failure(error))
         }
     }
 
-    private func status(of address: SocketAddress) async throws(NodeStatusFault) -> NodeStatus {
+    private func status(of address: SocketAddress) async throws(NodeStatusError) -> NodeStatus {
         guard let request = Self.request(to: address) else { throw .unreachable }
         let body: [UInt8]
         let status: Status
-        do throws(HTTPClientFault) {
+        do throws(HTTPClientError) {
             let response = try await self.http.send(
                 request, to: HTTPEndpoint(address), deadline: self.loop.now + Self.timeout)
             status = response.head.status
@@ -185,7 +185,7 @@ package struct StatusClient: Sendable {
     }
 
     private static func request(to address: SocketAddress) -> OutgoingRequest? {
-        do throws(FieldFault) {
+        do throws(HeaderError) {
             return try OutgoingRequest(.get, target: "/status", host: address.description)
         } catch {
             return nil

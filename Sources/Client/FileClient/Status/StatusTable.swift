@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// The answers of all nodes as a table that a person can read.
+/// The answers of all nodes as a table that a user can read.
 package struct StatusTable: Sendable {
     private let asked: [AskedNode]
 
@@ -24,9 +24,9 @@ package struct StatusTable: Sendable {
             [heads]
                 + self.asked.enumerated().map { place, node in
                     switch node.answer {
-                    case .failure(let fault):
+                    case .failure(let error):
                         let number = self.number(ofSilentNodeAt: place).map { "\($0)" } ?? "-"
-                        return [number, node.address.description, "-", "DOWN: \(fault)"]
+                        return [number, node.address.description, "-", "DOWN: \(error)"]
                     case .success(let status):
                         return Self.row(status, at: node)
                             + (roles ? [Self.roles(of: status)] : [])

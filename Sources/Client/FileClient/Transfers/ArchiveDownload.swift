@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -7,9 +7,9 @@ import Primitives
 /// Gets a folder of a drive by one request, as a tar archive that is unpacked while it arrives.
 struct ArchiveDownload {
     /// Folders whose files are larger on average are fetched file by file, several at once.
-    private static let usualFileBytes: UInt64 = 1 << 20
+    private static let defaultFileBytes: UInt64 = 1 << 20
     /// Fewer files need no archive.
-    private static let leastFiles = 8
+    private static let minFiles = 8
 
     let client: FileClient
     let path: RemotePath
@@ -18,16 +18,16 @@ struct ArchiveDownload {
     let report: @Sendable (TransferEvent) -> Void
     let keepsTimes: Bool
 
-    /// Whether an archive is the faster way, and leaves nothing out that the person wants.
+    /// Whether an archive is the faster way, and leaves nothing out that the user wants.
     static func suits(_ folder: DriveFile, _ options: TransferOptions) -> Bool {
-        folder.isFolder && folder.fileCount >= Self.leastFiles
-            && folder.sizeBytes / UInt64(folder.fileCount) <= Self.usualFileBytes
+        folder.isFolder && folder.fileCount >= Self.minFiles
+            && folder.sizeBytes / UInt64(folder.fileCount) <= Self.defaultFileBytes
             && options.filter.choosesAll && !options.verifies && !options.syncs
     }
 
     /// Returns the keys of the files that are done, and whether these are all. An archive that breaks off cannot be
     /// continued.
-    func run() async throws(FileClientFault) -> (done: Set<String>, isWhole: Bool) {
+    func run() async throws(FileClientError) -> (done: Set<String>, isWhole: Bool) {
         var request = EdgeRequest(
             .get, filesAPI: ["archive", self.path.bucket] + self.path.names,
             query: [("format", "tar"), ("hashes", "true")], subject: self.path.description)
@@ -41,7 +41,7 @@ struct ArchiveDownload {
         var done: Set<String> = []
         var isWhole = true
         let body = ArchiveBody(response)
-        do throws(ArchiveBody.Fault) {
+        do throws(ArchiveBody.Failure) {
             var reader = TarReader()
             while let entry = try await Self.nextEntry(of: body, &reader) {
                 if let key = self.key(of: entry) {
@@ -59,7 +59,7 @@ struct ArchiveDownload {
             return (done, isWhole)
         } catch {
             response.close()
-            if case .file(let fault) = error { throw fault }
+            if case .file(let failure) = error { throw failure }
             return (done, false)
         }
     }
@@ -75,11 +75,11 @@ struct ArchiveDownload {
 
     private static func nextEntry(
         of body: ArchiveBody, _ reader: inout TarReader
-    ) async throws(ArchiveBody.Fault) -> ArchiveEntry? {
+    ) async throws(ArchiveBody.Failure) -> ArchiveEntry? {
         while true {
             let step: TarReader.Step
             let block = try await body.read(TarWriter.blockBytes)
-            do throws(TarReader.Fault) { step = try reader.read(header: block) } catch {
+            do throws(TarReader.Failure) { step = try reader.read(header: block) } catch {
                 throw .broken
             }
             switch step {
@@ -89,7 +89,7 @@ struct ArchiveDownload {
             case .readDetails(let count):
                 let details = try await body.read(count)
                 try await body.skip(UInt64(TarWriter.padding(after: UInt64(count)).count))
-                do throws(TarReader.Fault) { try reader.read(details: details) } catch {
+                do throws(TarReader.Failure) { try reader.read(details: details) } catch {
                     throw .broken
                 }
             case .skip(_, let size, _):
@@ -103,7 +103,7 @@ struct ArchiveDownload {
     /// bytes are not those that the edge states: the file must be fetched again, by itself.
     private func take(
         _ entry: ArchiveEntry, _ key: String, from body: ArchiveBody
-    ) async throws(ArchiveBody.Fault) -> Bool {
+    ) async throws(ArchiveBody.Failure) -> Bool {
         var bytes = entry.sizeBytes
         // As in S3, the content of a link is where it leads.
         var link: [UInt8]?
@@ -114,7 +114,7 @@ struct ArchiveDownload {
         // Only files count.
         if entry.kind != .folder { self.progress.found(files: 1, bytes: bytes) }
         var left = entry.sizeBytes
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let place: DownloadName.Place
             do throws(DownloadName.Refusal) {
                 place = try DownloadName.place(of: key, askedFor: self.path)
@@ -139,7 +139,7 @@ struct ArchiveDownload {
                     partial.modified = Timestamp(
                         milliseconds: entry.modifiedNanoseconds / 1_000_000)
                 }
-                do throws(FileClientFault) {
+                do throws(FileClientError) {
                     guard try await self.fill(partial, link: link, from: body, &left) else {
                         await partial.abandon()
                         self.progress.leftOut(bytes: bytes)
@@ -167,12 +167,12 @@ struct ArchiveDownload {
     /// Reads the bytes that are left of a file, and finishes it. Returns false if they don't have its checksum.
     private func fill(
         _ partial: PartialDownload, link: [UInt8]?, from body: ArchiveBody, _ left: inout UInt64
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         if let link { return try await partial.finish(whole: link) }
         let isSmall = left <= TransferBounds.pieceBytes
         repeat {
             let piece: [UInt8]
-            do throws(ArchiveBody.Fault) {
+            do throws(ArchiveBody.Failure) {
                 piece = try await body.read(Int(min(left, UInt64(TransferBounds.pieceBytes))))
             } catch { throw .changedWhileRead(self.path) }
             left -= UInt64(piece.count)
@@ -192,11 +192,11 @@ extension RemotePath {
 
 /// The body of a response, of which exact numbers of bytes are read.
 private final class ArchiveBody {
-    enum Fault: Error {
+    enum Failure: Error {
         /// The archive broke off, or is none.
         case broken
         /// No file can be written any more.
-        case file(FileClientFault)
+        case file(FileClientError)
     }
 
     private let response: HTTPClientResponse
@@ -207,9 +207,9 @@ private final class ArchiveBody {
     init(_ response: HTTPClientResponse) { self.response = response }
 
     /// At least one byte, and at most `limit`.
-    private func next(upTo limit: Int) async throws(Fault) -> ArraySlice<UInt8> {
+    private func next(upTo limit: Int) async throws(Failure) -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
-            do throws(HTTPClientFault) {
+            do throws(HTTPClientError) {
                 self.buffer = try await self.response.read(upTo: TransferBounds.readBytes)
             } catch { self.buffer = [] }
             self.start = 0
@@ -223,14 +223,14 @@ private final class ArchiveBody {
         return part
     }
 
-    func read(_ count: Int) async throws(Fault) -> [UInt8] {
+    func read(_ count: Int) async throws(Failure) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)
         while bytes.count < count { bytes += try await self.next(upTo: count - bytes.count) }
         return bytes
     }
 
-    func skip(_ count: UInt64) async throws(Fault) {
+    func skip(_ count: UInt64) async throws(Failure) {
         var left = count
         while left > 0 { left -= UInt64(try await self.next(upTo: Int(clamping: left)).count) }
     }

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import HTTPTransport
 import IORuntime
@@ -9,10 +9,10 @@ package struct ArchiveUpload {
     /// Larger files have a request of their own.
     package static let largestFileBytes: UInt64 = 1 << 20
     /// The bytes of an archive are in memory until an edge has confirmed it.
-    private static let mostBytes: UInt64 = 8 << 20
-    private static let mostFiles = 1_000
+    private static let maxBytes: UInt64 = 8 << 20
+    private static let maxFiles = 1_000
     /// Fewer files are sent one by one, which states a checksum for each.
-    private static let leastFiles = 4
+    private static let minFiles = 4
 
     /// A drive, or a folder by its id.
     let drive: RemotePath
@@ -27,14 +27,14 @@ package struct ArchiveUpload {
         var archive: [PlannedUpload] = []
         var bytes: UInt64 = 0
         for upload in uploads where upload.sizeBytes <= Self.largestFileBytes {
-            if archive.count == Self.mostFiles || bytes + upload.sizeBytes > Self.mostBytes {
+            if archive.count == Self.maxFiles || bytes + upload.sizeBytes > Self.maxBytes {
                 archives.append(archive)
                 (archive, bytes) = ([], 0)
             }
             archive.append(upload)
             bytes += upload.sizeBytes
         }
-        if archive.count >= Self.leastFiles {
+        if archive.count >= Self.minFiles {
             archives.append(archive)
         } else {
             others += archive
@@ -46,7 +46,7 @@ package struct ArchiveUpload {
     /// a request of its own tells.
     func send(
         _ uploads: [PlannedUpload], _ progress: TransferProgress
-    ) async throws(FileClientFault) -> [PlannedUpload] {
+    ) async throws(FileClientError) -> [PlannedUpload] {
         let files = self.client.environment.files
         let archive = await self.client.environment.blocking(.disk) { Archive(of: uploads, files) }
         let (body, sent) = (archive.bytes, archive.files)
@@ -54,9 +54,9 @@ package struct ArchiveUpload {
         guard !sent.isEmpty else { return left }
         var request = EdgeRequest(
             .put, filesAPI: ["archive", self.drive.bucket], subject: self.drive.description)
-        request.fields = [("content-type", "application/x-tar")]
+        request.headers = [("content-type", "application/x-tar")]
         let answer: EdgeAnswer
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             answer = try await self.client.objects.edges.fetch(
                 request, bodyBytes: UInt64(body.count)
             ) { .bytes(body) }
@@ -96,7 +96,7 @@ package struct ArchiveUpload {
 
         private mutating func append(_ upload: PlannedUpload, _ system: any FileSystem) -> Bool {
             let limit = ArchiveUpload.largestFileBytes
-            do throws(FileFault) {
+            do throws(FileError) {
                 guard let status = try system.status(upload.path), !status.isDirectory,
                     status.sizeBytes <= limit
                 else { return false }

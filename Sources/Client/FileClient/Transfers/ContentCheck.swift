@@ -15,15 +15,15 @@ package enum ContentCheck: Sendable {
     case none
 
     /// Chooses the strongest checksum in a response's head.
-    package init(announcedBy fields: Fields) {
-        let etag = (fields.text("etag") ?? "").filter { $0 != "\"" }.lowercased()
-        let partBytes = fields.text(PartPlan.metadataField).flatMap { UInt64($0) }
-        if let expected = fields.text("x-holdfast-sha256")?.lowercased() {
+    package init(announcedBy headers: Headers) {
+        let etag = (headers.text("etag") ?? "").filter { $0 != "\"" }.lowercased()
+        let partBytes = headers.text(PartPlan.metadataField).flatMap { UInt64($0) }
+        if let expected = headers.text("x-holdfast-sha256")?.lowercased() {
             self = .sha256(SHA256Digest(), expected: expected)
         } else if let expected = Self.md5(inETag: etag) {
             self = .md5(MD5Digest(), expected: expected)
         } else if let partBytes, partBytes > 0 {
-            if let expected = fields.text("x-amz-checksum-sha256") {
+            if let expected = headers.text("x-amz-checksum-sha256") {
                 self = .sha256OfParts(PartsDigest(partBytes: partBytes), expected: expected)
             } else if etag.contains("-") {
                 self = .md5OfParts(PartsDigest(partBytes: partBytes), expected: etag)
@@ -101,16 +101,16 @@ extension ContentCheck {
     /// Compares a file's bytes with the checksum; nil if they agree.
     func mismatch(
         in file: any File, sizeBytes: UInt64, _ environment: any Environment
-    ) async throws(FileClientFault) -> (expected: String, received: String)? {
+    ) async throws(FileClientError) -> (expected: String, received: String)? {
         guard !self.isNone else { return nil }
         var check = self
         var position: UInt64 = 0
         while position < sizeBytes {
             let (offset, before) = (position, check)
             let count = Int(min(UInt64(TransferBounds.pieceBytes), sizeBytes - position))
-            do throws(FileFault) {
+            do throws(FileError) {
                 let (read, after) = try await environment.blocking(.disk) {
-                    () throws(FileFault) -> (Int, ContentCheck) in
+                    () throws(FileError) -> (Int, ContentCheck) in
                     let piece = try file.read(count, at: offset)
                     return (piece.count, before.updated(with: piece))
                 }
@@ -127,7 +127,7 @@ extension ObjectFacts {
     /// Whether the file has the object's content, by the edge's checksum.
     func isContent(
         ofFile path: String, _ environment: any Environment
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         try await self.check.isContent(ofFile: path, sizeBytes: self.sizeBytes, environment)
     }
 }
@@ -136,13 +136,13 @@ extension ContentCheck {
     /// Whether a file has the size and the checksum. False if there is no checksum.
     func isContent(
         ofFile path: String, sizeBytes: UInt64, _ environment: any Environment
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         guard !self.isNone else { return false }
         let files = environment.files
         let file: (any File)?
-        do throws(FileFault) {
+        do throws(FileError) {
             file = try await environment.blocking(.disk) {
-                () throws(FileFault) -> (any File)? in
+                () throws(FileError) -> (any File)? in
                 guard let status = try files.status(path), !status.isDirectory,
                     status.sizeBytes == sizeBytes
                 else { return nil }

@@ -1,5 +1,5 @@
 import Cryptography
-import Documents
+import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -50,18 +50,18 @@ package final class DriveUpload: Sendable {
         let block = ContentCheck.driveBlockBytes
         var blocks = max(1, ((wanted ?? block) + block - 1) / block)
         while PartPlan(sizeBytes: sizeBytes, partBytes: blocks * block).partCount
-            > Int(PartPlan.mostParts)
+            > Int(PartPlan.maxParts)
         {
             blocks += 1
         }
         return PartPlan(sizeBytes: sizeBytes, partBytes: blocks * block)
     }
 
-    func run() async throws(FileClientFault) {
+    func run() async throws(FileClientError) {
         try await self.inParallel(Array(0..<self.plan.partCount)) {
-            (index) async throws(FileClientFault) in
+            (index) async throws(FileClientError) in
             let slice = self.slice(index)
-            do throws(FileFault) {
+            do throws(FileError) {
                 let hash = try await slice.hash()
                 self.state.withLock { $0.hashes[index] = hash }
             } catch { throw .file(error) }
@@ -69,8 +69,8 @@ package final class DriveUpload: Sendable {
         // The hashes may be those of a mixture of two contents.
         guard try await self.isUnchanged() else { throw .changedWhileSent(path: self.path) }
         let upload = try await self.open()
-        do throws(FileClientFault) {
-            try await self.inParallel(upload.missing) { (index) async throws(FileClientFault) in
+        do throws(FileClientError) {
+            try await self.inParallel(upload.missing) { (index) async throws(FileClientError) in
                 try await self.send(index, of: upload)
             }
             if !self.state.withLock({ $0.isComplete }) {
@@ -88,17 +88,17 @@ package final class DriveUpload: Sendable {
     }
 
     private func inParallel(
-        _ indices: [Int], _ work: @escaping @Sendable (Int) async throws(FileClientFault) -> Void
-    ) async throws(FileClientFault) {
+        _ indices: [Int], _ work: @escaping @Sendable (Int) async throws(FileClientError) -> Void
+    ) async throws(FileClientError) {
         let stop = TransferStop()
         await self.client.inParallel(indices, until: stop) { index in
-            do throws(FileClientFault) {
-                try await self.client.slots.holding { () async throws(FileClientFault) in
+            do throws(FileClientError) {
+                try await self.client.slots.holding { () async throws(FileClientError) in
                     try await work(index)
                 }
             } catch { stop.end(with: error) }
         }
-        if let fault = stop.fault { throw fault }
+        if let failure = stop.error { throw failure }
     }
 
     private func slice(_ index: Int) -> FileSlice {
@@ -108,7 +108,7 @@ package final class DriveUpload: Sendable {
     // MARK: - Requests
 
     /// Announces the file, or finds the upload of an earlier run.
-    private func open() async throws(FileClientFault) -> OpenedUpload {
+    private func open() async throws(FileClientError) -> OpenedUpload {
         let hashes = self.state.withLock { $0.hashes }
         let chunks = (0..<self.plan.partCount).map { JSONValue.text(Hex.encode(hashes[$0] ?? [])) }
         var members: [JSONValue.Member] = [
@@ -133,7 +133,7 @@ package final class DriveUpload: Sendable {
         return upload
     }
 
-    private func send(_ index: Int, of upload: OpenedUpload) async throws(FileClientFault) {
+    private func send(_ index: Int, of upload: OpenedUpload) async throws(FileClientError) {
         let slice = self.slice(index)
         let hash = self.state.withLock { $0.hashes[index] } ?? []
         var request = EdgeRequest(
@@ -141,7 +141,7 @@ package final class DriveUpload: Sendable {
             query: [("sha256", Hex.encode(hash))], subject: self.path)
         request.payload = .hash(hash)
         let isComplete: Bool
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let answer = try await self.client.objects.edges.fetch(
                 request, bodyBytes: slice.sizeBytes
             ) { slice.body() }
@@ -157,7 +157,7 @@ package final class DriveUpload: Sendable {
                 return self.state.withLock { $0.isComplete = true }
             } else {
                 slice.takeBack()
-                if let fault = slice.fault { throw .file(fault) }
+                if let failure = slice.error { throw .file(failure) }
                 if case .refused(let refusal, _) = error, refusal.code == "wrong-digest" {
                     throw .changedWhileSent(path: self.path)
                 }
@@ -168,14 +168,14 @@ package final class DriveUpload: Sendable {
         self.stands(slice.sizeBytes, isKept: false)
     }
 
-    private func isComplete(_ upload: OpenedUpload) async throws(FileClientFault) -> Bool {
+    private func isComplete(_ upload: OpenedUpload) async throws(FileClientError) -> Bool {
         let answer = try await self.client.objects.drives.ask(
             .get, ["uploads", upload.id], about: self.path)
         return JSONValue(answer.body)?["status"]?.text == "uploaded"
     }
 
     private func cancel(_ upload: OpenedUpload) async {
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             _ = try await self.client.objects.drives.ask(
                 .delete, ["uploads", upload.id], about: self.path)
         } catch {
@@ -197,18 +197,18 @@ package final class DriveUpload: Sendable {
         self.progress.stands(bytes)
     }
 
-    private func isUnchanged() async throws(FileClientFault) -> Bool {
+    private func isUnchanged() async throws(FileClientError) -> Bool {
         let (files, path) = (self.client.environment.files, self.path)
-        do throws(FileFault) {
+        do throws(FileError) {
             let now = try await self.client.environment.blocking(.disk) {
-                () throws(FileFault) in try files.status(path)
+                () throws(FileError) in try files.status(path)
             }
             return now?.sizeBytes == self.status.sizeBytes && now?.modified == self.status.modified
         } catch { throw .file(error) }
     }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether a later run cannot use the chunks so far.
     fileprivate var endsUpload: Bool {
         if case .refused(let refusal, _) = self { return refusal.code == "upload-ended" }

@@ -9,14 +9,14 @@ extension FileClient {
     package func copy(
         _ plan: CopyPlan, removing: Bool, filter: PathFilter = .all, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         try await self.objects.ensureBucket(of: plan.destination)
         try await self.forEachObject(
             at: plan.source, filter, progress, report: report,
-            folderFault: plan.isIntoItself
+            folderError: plan.isIntoItself
                 ? .copyIntoItself(plan.source, into: plan.destination) : nil
-        ) { object async throws(FileClientFault) in
-            try await self.slots.holding { () async throws(FileClientFault) in
+        ) { object async throws(FileClientError) in
+            try await self.slots.holding { () async throws(FileClientError) in
                 try await self.copy(object, by: plan, removing: removing)
             }
             progress.moved(Int(object.sizeBytes))
@@ -26,7 +26,7 @@ extension FileClient {
 
     private func copy(
         _ object: ListedObject, by plan: CopyPlan, removing: Bool
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let source = plan.source.with(key: object.key)
         guard let target = plan.place(of: object.key) else { throw .nothingThere(source) }
         guard target.key.utf8.count <= RemotePath.keyLimitBytes else { throw .keyTooLong(target) }

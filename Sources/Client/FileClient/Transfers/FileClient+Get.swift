@@ -10,7 +10,7 @@ extension FileClient {
     package func get(
         _ path: RemotePath, into directory: String, options: TransferOptions = TransferOptions(),
         progress: TransferProgress, report: @escaping @Sendable (TransferEvent) -> Void
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         var done: Set<String> = []
         if path.home != .bucket, let file = try await self.objects.drives.file(at: path) {
             if path.isBucket, !file.isFolder {
@@ -33,7 +33,7 @@ extension FileClient {
         try await self.forEachObject(
             at: path, options.filter, progress, report: report, needsHashes: options.skipsSame,
             choosing: choose
-        ) { object async throws(FileClientFault) in
+        ) { object async throws(FileClientError) in
             guard !there.contains(object.key) else {
                 return progress.leftOut(bytes: object.sizeBytes)
             }
@@ -71,7 +71,7 @@ extension FileClient {
     private func get(
         _ file: DriveFile, at path: RemotePath, into directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         progress.found(files: 1, bytes: file.sizeBytes)
         progress.foundAll()
         let name: String
@@ -80,7 +80,7 @@ extension FileClient {
             else { throw .emptySegment }
             name = place
         } catch { throw .noDownloadPlace(subject: file.path, error) }
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let isBrought = try await self.get(
                 path, sizeBytes: file.sizeBytes, as: name, in: directory, options, progress)
             if isBrought { progress.finished() }
@@ -91,10 +91,10 @@ extension FileClient {
     }
 
     /// Whether a directory has nothing, or does not exist.
-    private func isFree(_ directory: String) async throws(FileClientFault) -> Bool {
+    private func isFree(_ directory: String) async throws(FileClientError) -> Bool {
         let files = self.environment.files
-        do throws(FileFault) {
-            return try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
                 guard let status = try files.status(directory) else { return true }
                 guard status.isDirectory else { return false }
                 return try files.list(directory).isEmpty
@@ -106,7 +106,7 @@ extension FileClient {
     func get(
         _ object: ListedObject, askedFor path: RemotePath, into directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         let remote = path.with(key: object.key)
         let place: DownloadName.Place
         do throws(DownloadName.Refusal) {
@@ -140,10 +140,10 @@ extension FileClient {
     private func get(
         _ remote: RemotePath, sizeBytes: UInt64, as name: String, in directory: String,
         _ options: TransferOptions, _ progress: TransferProgress
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         let isLarge = sizeBytes > self.options.partBytes ?? PartPlan.wholeLimitBytes
         guard isLarge || options.verifies || options.skipsSame || options.keepsTimes else {
-            try await self.slots.holding { () async throws(FileClientFault) in
+            try await self.slots.holding { () async throws(FileClientError) in
                 try await self.get(
                     remote, as: name, in: directory, sync: options.syncs, progress: progress)
             }
@@ -161,7 +161,7 @@ extension FileClient {
             try await PartDownload(self, facts, as: name, in: directory, progress)
                 .run(sync: options.syncs)
         } else {
-            try await self.slots.holding { () async throws(FileClientFault) in
+            try await self.slots.holding { () async throws(FileClientError) in
                 try await self.get(
                     remote, as: name, in: directory, sync: options.syncs, progress: progress)
             }
@@ -177,7 +177,7 @@ extension FileClient {
     /// keeps times has left its size and time.
     private func isSame(
         _ path: String, as object: ObjectFacts, _ options: TransferOptions
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         if options.trustsTimes, let stamp = object.stamp,
             stamp.matches(try await self.status(of: path))
         {
@@ -193,22 +193,22 @@ extension FileClient {
 
     private func setModified(
         _ path: String, to time: Timestamp?
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         guard let time, try await self.status(of: path)?.modified != time else {
             return
         }
         let files = self.environment.files
-        do throws(FileFault) {
-            try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            try await self.environment.blocking(.disk) { () throws(FileError) in
                 try files.setModified(path, to: time)
             }
         } catch { throw .file(error) }
     }
 
-    private func status(of path: String) async throws(FileClientFault) -> FileStatus? {
+    private func status(of path: String) async throws(FileClientError) -> FileStatus? {
         let files = self.environment.files
-        do throws(FileFault) {
-            return try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
                 try files.status(path)
             }
         } catch { throw .file(error) }
@@ -221,10 +221,10 @@ extension FileClient {
     package func get(
         _ object: RemotePath, as name: String, in directory: String, sync: Bool = false,
         progress: TransferProgress = TransferProgress()
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let partial = PartialDownload(
             name, in: directory, self.environment, progress, self.partialFiles)
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             try await self.objects.fill(partial, from: object)
             try await partial.finish(sync: sync)
         } catch {
@@ -238,7 +238,7 @@ extension FileClient {
         let (files, paths) = (self.environment.files, self.partialFiles.paths)
         await self.environment.blocking(.disk) {
             for path in paths {
-                do throws(FileFault) { try files.remove(path) } catch {
+                do throws(FileError) { try files.remove(path) } catch {
                     // The download has just finished, or had no file yet.
                 }
             }

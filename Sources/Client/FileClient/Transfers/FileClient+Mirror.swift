@@ -12,7 +12,7 @@ extension FileClient {
     package func mirror(
         _ bucket: RemotePath, into directory: String, former: String, progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
-    ) async throws(FileClientFault) -> [String] {
+    ) async throws(FileClientError) -> [String] {
         try await PartialDownload.makeFolders([], in: directory, self.environment)
         // Earlier runs may have left the same paths there.
         let aside = "\(former)/\(Hex.encode(self.environment.randomBytes(4)))"
@@ -24,8 +24,8 @@ extension FileClient {
         options.keepsTimes = true
         let chosen = options
         try await self.forEachObject(at: bucket, .all, progress, report: report) {
-            object async throws(FileClientFault) in
-            do throws(FileClientFault) {
+            object async throws(FileClientError) in
+            do throws(FileClientError) {
                 let isBrought = try await self.get(
                     object, askedFor: bucket, into: directory, chosen, progress)
                 if object.isFolder {
@@ -47,7 +47,7 @@ extension ListedObject {
     fileprivate var isFolder: Bool { self.key.utf8.last == .slash }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether the object has been deleted since it was listed.
     fileprivate var meansDeleted: Bool {
         if case .refused(let refusal, _) = self { return refusal.code == "NoSuchKey" }

@@ -13,7 +13,7 @@ extension FileClient {
         _ sources: [String], to destination: RemotePath,
         options: TransferOptions = TransferOptions(), progress: TransferProgress,
         report: @escaping @Sendable (TransferEvent) -> Void
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let walk = FolderWalk(
             environment: self.environment, filter: options.filter,
             findsFolders: options.keepsFolders, progress: progress, report: report)
@@ -32,7 +32,7 @@ extension FileClient {
         try await self.objects.ensureBucket(of: destination)
         let stop = TransferStop()
         await self.inParallel(plan.folders, until: stop) { key in
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 try await self.objects.makeFolder(destination.with(key: key))
             } catch {
                 progress.failed(bytes: 0)
@@ -47,11 +47,11 @@ extension FileClient {
             .leavingOut(uploads, progress, until: stop)
             (uploads, unknown) = (verdict.new, verdict.unknown)
         }
-        if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.fault == nil {
+        if destination.home != .bucket, options.keepsTimes, !options.verifies, stop.error == nil {
             uploads = await self.putTogether(uploads, in: destination, progress, until: stop)
         }
         await self.inParallel(uploads + unknown, until: stop) { upload in
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let isBrought = try await self.put(
                     upload, as: destination.with(key: upload.key), options, progress)
                 if isBrought { progress.finished() }
@@ -60,7 +60,7 @@ extension FileClient {
                 if error.befallsAll { stop.end(with: error) } else { report(.failed(error)) }
             }
         }
-        if let fault = stop.fault { throw fault }
+        if let failure = stop.error { throw failure }
     }
 
     /// Puts the small files of a plan into a drive, many by one request. Returns the others.
@@ -71,8 +71,8 @@ extension FileClient {
         let (archives, others) = ArchiveUpload.split(uploads)
         let left = Mutex(others)
         await self.inParallel(archives, until: stop) { files in
-            do throws(FileClientFault) {
-                let failed = try await self.slots.holding { () async throws(FileClientFault) in
+            do throws(FileClientError) {
+                let failed = try await self.slots.holding { () async throws(FileClientError) in
                     try await ArchiveUpload(drive: destination.with(key: ""), client: self).send(
                         files, progress)
                 }
@@ -89,7 +89,7 @@ extension FileClient {
     private func put(
         _ upload: PlannedUpload, as object: RemotePath, _ options: TransferOptions,
         _ progress: TransferProgress
-    ) async throws(FileClientFault) -> Bool {
+    ) async throws(FileClientError) -> Bool {
         if options.skipsSame, let facts = try await self.objects.facts(object) {
             var isSame = options.trustsTimes && facts.stamp?.matches(upload) == true
             if !isSame { isSame = try await facts.isContent(ofFile: upload.path, self.environment) }
@@ -105,13 +105,13 @@ extension FileClient {
     }
 
     /// Reads an object back through an edge, and compares it and the file with its checksum.
-    private func verify(_ path: String, as object: RemotePath) async throws(FileClientFault) {
+    private func verify(_ path: String, as object: RemotePath) async throws(FileClientError) {
         guard let facts = try await self.objects.facts(object) else { throw .nothingThere(object) }
         guard !facts.check.isNone else { throw .uncheckable(object) }
         var check = facts.check
-        try await self.slots.holding { () async throws(FileClientFault) in
+        try await self.slots.holding { () async throws(FileClientError) in
             try await self.objects.read(0..<facts.sizeBytes, of: facts) {
-                (bytes, _) async throws(FileClientFault) -> Bool in
+                (bytes, _) async throws(FileClientError) -> Bool in
                 check = check.updated(with: bytes)
                 return true
             }
@@ -126,9 +126,9 @@ extension FileClient {
     package func put(
         _ path: String, as object: RemotePath, keepsTime: Bool = false,
         progress: TransferProgress = TransferProgress()
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let source: UploadSource
-        do throws(FileFault) {
+        do throws(FileError) {
             source = try await UploadSource(path, self.environment, progress)
         } catch {
             throw .file(error)
@@ -143,16 +143,16 @@ extension FileClient {
                 return try await upload.run()
             }
             let upload = await PartUpload(
-                self, object, path: path, file, source.status, fields: details.fields, progress)
+                self, object, path: path, file, source.status, headers: details.headers, progress)
             return try await upload.run()
         }
-        do throws(FileClientFault) {
-            try await self.slots.holding { () async throws(FileClientFault) in
+        do throws(FileClientError) {
+            try await self.slots.holding { () async throws(FileClientError) in
                 try await self.objects.put(source, path: path, as: object, details)
             }
         } catch {
             source.abandon()
-            if let fault = source.fault { throw .file(fault) }
+            if let failure = source.error { throw .file(failure) }
             throw error
         }
     }

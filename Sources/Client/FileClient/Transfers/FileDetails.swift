@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import IORuntime
 import Primitives
 
@@ -24,7 +24,7 @@ struct FileDetails: Equatable, Sendable {
     private static let executableBit: UInt16 = 0o100
 
     /// For S3.
-    var fields: [(name: String, value: String)] {
+    var headers: [(name: String, value: String)] {
         self.modified.map { [ObjectFacts.field(modified: $0)] } ?? []
     }
 

@@ -13,7 +13,7 @@ final class FileSlice {
     private var offset: UInt64
 
     /// Why the file ended the last attempt's body early; nil if it did not.
-    private(set) var fault: FileFault?
+    private(set) var error: FileError?
 
     init(
         _ file: any File, _ range: Range<UInt64>, _ environment: any Environment,
@@ -29,14 +29,14 @@ final class FileSlice {
     var sizeBytes: UInt64 { self.range.upperBound - self.range.lowerBound }
 
     /// The SHA-256 of the bytes as they are now; reads all of them.
-    func hash() async throws(FileFault) -> [UInt8] {
+    func hash() async throws(FileError) -> [UInt8] {
         var digest = SHA256Digest()
         var position = self.range.lowerBound
         while position < self.range.upperBound {
             let count = self.pieceBytes(at: position)
             let (file, offset, before) = (self.file, position, digest)
             let (read, after) = try await self.environment.blocking(.disk) {
-                () throws(FileFault) -> (Int, SHA256Digest) in
+                () throws(FileError) -> (Int, SHA256Digest) in
                 let piece = try file.read(count, at: offset)
                 var digest = before
                 digest.update(piece)
@@ -53,7 +53,7 @@ final class FileSlice {
     /// The body for a new attempt.
     func body() -> RequestBody {
         self.takeBack()
-        self.fault = nil
+        self.error = nil
         return .stream(length: self.sizeBytes) { try await self.next() }
     }
 
@@ -63,18 +63,18 @@ final class FileSlice {
         self.offset = self.range.lowerBound
     }
 
-    private func next() async throws(FileFault) -> ArraySlice<UInt8>? {
+    private func next() async throws(FileError) -> ArraySlice<UInt8>? {
         guard self.offset < self.range.upperBound else { return nil }
         let (file, offset, count) = (self.file, self.offset, self.pieceBytes(at: self.offset))
-        do throws(FileFault) {
+        do throws(FileError) {
             let piece = try await self.environment.blocking(.disk) {
-                () throws(FileFault) in try file.read(count, at: offset)
+                () throws(FileError) in try file.read(count, at: offset)
             }
             self.offset += UInt64(piece.count)
             self.progress.moved(piece.count)
             return piece.isEmpty ? nil : piece[...]
         } catch {
-            self.fault = error
+            self.error = error
             throw error
         }
     }

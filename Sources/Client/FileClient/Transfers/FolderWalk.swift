@@ -1,7 +1,7 @@
 import IORuntime
 import Primitives
 
-/// Finds the files in the folders that a person named, in the order of their names.
+/// Finds the files in the folders that a user named, in the order of their names.
 struct FolderWalk {
     let environment: any Environment
     let filter: PathFilter
@@ -22,7 +22,7 @@ struct FolderWalk {
     /// leaves out such an entry inside a folder.
     func plan(
         _ sources: [String], to destination: RemotePath
-    ) async throws(FileClientFault) -> UploadPlan {
+    ) async throws(FileClientError) -> UploadPlan {
         var kinds: [FileKind] = []
         for source in sources {
             guard let kind = try await self.kind(of: source) else {
@@ -51,7 +51,7 @@ struct FolderWalk {
         return plan
     }
 
-    private func walk(_ root: String, into plan: inout UploadPlan) async throws(FileClientFault) {
+    private func walk(_ root: String, into plan: inout UploadPlan) async throws(FileClientError) {
         let base = root.utf8.last == .slash ? root : root + "/"
         var folders = [""]
         while let folder = folders.popLast() {
@@ -87,25 +87,25 @@ struct FolderWalk {
 
     private static func planned(
         _ add: () throws(UploadPlan.Refusal) -> Void
-    ) throws(FileClientFault) {
+    ) throws(FileClientError) {
         do throws(UploadPlan.Refusal) { try add() } catch { throw .noUploadPlace(error) }
     }
 
-    private func kind(of path: String) async throws(FileClientFault) -> FileKind? {
+    private func kind(of path: String) async throws(FileClientError) -> FileKind? {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileFault) in try files.kind(path) }
+        return try await self.blocking { () throws(FileError) in try files.kind(path) }
     }
 
-    private func entry(at path: String) async throws(FileClientFault) -> Entry? {
+    private func entry(at path: String) async throws(FileClientError) -> Entry? {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileFault) in
+        return try await self.blocking { () throws(FileError) in
             try Self.entry(path, named: path, in: files)
         }
     }
 
-    private func entries(of folder: String) async throws(FileClientFault) -> [Entry] {
+    private func entries(of folder: String) async throws(FileClientError) -> [Entry] {
         let files = self.environment.files
-        return try await self.blocking { () throws(FileFault) in
+        return try await self.blocking { () throws(FileError) in
             var entries: [Entry] = []
             for name in try files.list(folder) {
                 if let entry = try Self.entry(folder + name, named: name, in: files) {
@@ -121,7 +121,7 @@ struct FolderWalk {
 
     private static func entry(
         _ path: String, named name: String, in files: any FileSystem
-    ) throws(FileFault) -> Entry? {
+    ) throws(FileError) -> Entry? {
         guard let kind = try files.kind(path) else { return nil }
         guard kind == .file else { return Entry(name: name, kind: kind, sizeBytes: 0) }
         guard let status = try files.status(path) else { return nil }
@@ -129,9 +129,9 @@ struct FolderWalk {
     }
 
     private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileFault) -> Value
-    ) async throws(FileClientFault) -> Value {
-        do throws(FileFault) {
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(FileClientError) -> Value {
+        do throws(FileError) {
             return try await self.environment.blocking(.disk, throwing: work)
         } catch {
             throw .file(error)

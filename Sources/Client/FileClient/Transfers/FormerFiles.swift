@@ -31,10 +31,10 @@ struct FormerFiles {
         var isFolder: Bool { self.name.utf8.last == .slash }
     }
 
-    mutating func moveAside() async throws(FileClientFault) { try await self.visit("") }
+    mutating func moveAside() async throws(FileClientError) { try await self.visit("") }
 
     /// - Parameter folder: its path in the directory, with a slash at its end.
-    private mutating func visit(_ folder: String) async throws(FileClientFault) {
+    private mutating func visit(_ folder: String) async throws(FileClientError) {
         for entry in try await self.entries(of: folder) {
             let path = folder + entry.name
             let key = try await self.firstKey(from: path)
@@ -51,7 +51,7 @@ struct FormerFiles {
     }
 
     /// The first key of the bucket that is not before `path`. Later calls must name later paths.
-    private mutating func firstKey(from path: String) async throws(FileClientFault) -> String? {
+    private mutating func firstKey(from path: String) async throws(FileClientError) -> String? {
         while true {
             while let next = self.page.first {
                 if !next.key.utf8.lexicographicallyPrecedes(path.utf8) { return next.key }
@@ -65,9 +65,9 @@ struct FormerFiles {
         }
     }
 
-    private func entries(of folder: String) async throws(FileClientFault) -> [Entry] {
+    private func entries(of folder: String) async throws(FileClientError) -> [Entry] {
         let (files, directory) = (self.client.environment.files, self.directory)
-        return try await self.blocking { () throws(FileFault) in
+        return try await self.blocking { () throws(FileError) in
             var entries: [Entry] = []
             for name in try files.list("\(directory)/\(folder)") {
                 switch try files.kind("\(directory)/\(folder)\(name)") {
@@ -81,19 +81,19 @@ struct FormerFiles {
         }
     }
 
-    private func move(_ path: String) async throws(FileClientFault) {
+    private func move(_ path: String) async throws(FileClientError) {
         let files = self.client.environment.files
         let (from, to) = ("\(self.directory)/\(path)", "\(self.aside)/\(path)")
-        try await self.blocking { () throws(FileFault) in
+        try await self.blocking { () throws(FileError) in
             try files.makeDirectory(PartialDownload.parent(of: to))
             try files.rename(from, to: to)
         }
     }
 
     private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileFault) -> Value
-    ) async throws(FileClientFault) -> Value {
-        do throws(FileFault) {
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(FileClientError) -> Value {
+        do throws(FileError) {
             return try await self.client.environment.blocking(.disk, throwing: work)
         } catch { throw .file(error) }
     }

@@ -36,13 +36,13 @@ final class PartDownload: Sendable {
         self.temporary = "\(folder ?? directory)/\(PartialFiles.name(digits: digits))"
     }
 
-    func run(sync: Bool) async throws(FileClientFault) {
+    func run(sync: Bool) async throws(FileClientError) {
         try await PartialDownload.makeFolders(
             PartialDownload.folders(of: self.name), in: self.directory, self.client.environment)
         for round in 1... {
             let opened = try await self.open()
             defer { opened.file.close() }
-            do throws(FileClientFault) { try await self.fetchParts(into: opened) } catch {
+            do throws(FileClientError) { try await self.fetchParts(into: opened) } catch {
                 let isOver = error.endsDownload
                 self.progress.ended(self.state.withLock { $0 }, isWhole: false, waits: !isOver)
                 if isOver { try await self.remove() }
@@ -56,7 +56,7 @@ final class PartDownload: Sendable {
             self.progress.ended(self.state.withLock { $0 }, isWhole: false, waits: false)
             self.state.withLock { $0 = PartCounts() }
             try await self.remove()
-            guard round < TransferBounds.mostCorruptedAnswers else {
+            guard round < TransferBounds.maxCorruptedAnswers else {
                 throw .corrupted(
                     subject: self.object.path.description, expected: mismatch.expected,
                     received: mismatch.received)
@@ -65,7 +65,7 @@ final class PartDownload: Sendable {
     }
 
     /// Opens the file of an earlier run, or makes one.
-    private func open() async throws(FileClientFault) -> Opened {
+    private func open() async throws(FileClientError) -> Opened {
         let (files, path) = (self.client.environment.files, self.temporary)
         let size = self.object.sizeBytes
         let fresh = PartialRecord(
@@ -76,11 +76,11 @@ final class PartDownload: Sendable {
             case inTheWay(FileKind)
             case busy
         }
-        let opening = try await self.blocking { () throws(FileFault) -> Opening in
+        let opening = try await self.blocking { () throws(FileError) -> Opening in
             let kind = try files.kind(path)
             guard kind == nil || kind == .file else { return .inTheWay(kind ?? .special) }
             let file = try files.open(path, .openOrCreate)
-            do throws(FileFault) {
+            do throws(FileError) {
                 guard try file.tryLock() else {
                     file.close()
                     return .busy
@@ -104,7 +104,7 @@ final class PartDownload: Sendable {
         }
     }
 
-    private func fetchParts(into opened: Opened) async throws(FileClientFault) {
+    private func fetchParts(into opened: Opened) async throws(FileClientError) {
         let record = opened.record
         for part in record.isThere.indices where record.isThere[part] {
             let range = record.plan.range(part)
@@ -112,24 +112,24 @@ final class PartDownload: Sendable {
         }
         let stop = TransferStop()
         await self.client.inParallel(record.missing, until: stop) { part in
-            do throws(FileClientFault) {
-                try await self.client.slots.holding { () async throws(FileClientFault) in
+            do throws(FileClientError) {
+                try await self.client.slots.holding { () async throws(FileClientError) in
                     try await self.fetch(part, into: opened)
                 }
             } catch {
                 stop.end(with: error)
             }
         }
-        if let fault = stop.fault { throw fault }
+        if let failure = stop.error { throw failure }
     }
 
-    private func fetch(_ part: Int, into opened: Opened) async throws(FileClientFault) {
+    private func fetch(_ part: Int, into opened: Opened) async throws(FileClientError) {
         let (file, range) = (opened.file, opened.record.plan.range(part))
         var movedBytes = 0
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             try await self.client.objects.read(range, of: self.object) {
-                (bytes, offset) async throws(FileClientFault) -> Bool in
-                try await self.blocking { () throws(FileFault) in
+                (bytes, offset) async throws(FileClientError) -> Bool in
+                try await self.blocking { () throws(FileError) in
                     try file.write(bytes, at: offset)
                 }
                 movedBytes += bytes.count
@@ -137,7 +137,7 @@ final class PartDownload: Sendable {
                 return true
             }
             let mark = opened.record.markOffset(part)
-            try await self.blocking { () throws(FileFault) in try file.write([1], at: mark) }
+            try await self.blocking { () throws(FileError) in try file.write([1], at: mark) }
         } catch {
             self.progress.takenBack(UInt64(movedBytes))
             throw error
@@ -156,16 +156,16 @@ final class PartDownload: Sendable {
 
     private func mismatch(
         of file: any File
-    ) async throws(FileClientFault) -> (expected: String, received: String)? {
+    ) async throws(FileClientError) -> (expected: String, received: String)? {
         try await self.object.check.mismatch(
             in: file, sizeBytes: self.object.sizeBytes, self.client.environment)
     }
 
-    private func finish(_ file: any File, sync: Bool) async throws(FileClientFault) {
+    private func finish(_ file: any File, sync: Bool) async throws(FileClientError) {
         let (files, temporary) = (self.client.environment.files, self.temporary)
         let (path, size) = ("\(self.directory)/\(self.name)", self.object.sizeBytes)
         let isExecutable = self.object.isExecutable
-        let inTheWay = try await self.blocking { () throws(FileFault) -> FileKind? in
+        let inTheWay = try await self.blocking { () throws(FileError) -> FileKind? in
             if try files.kind(path) == .directory { return .directory }
             try file.truncate(to: size)
             if isExecutable { try files.makeExecutable(temporary) }
@@ -177,15 +177,15 @@ final class PartDownload: Sendable {
         if let inTheWay { throw .blockedByEntry(path: path, inTheWay) }
     }
 
-    private func remove() async throws(FileClientFault) {
+    private func remove() async throws(FileClientError) {
         let (files, temporary) = (self.client.environment.files, self.temporary)
-        try await self.blocking { () throws(FileFault) in try files.remove(temporary) }
+        try await self.blocking { () throws(FileError) in try files.remove(temporary) }
     }
 
     private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileFault) -> Value
-    ) async throws(FileClientFault) -> Value {
-        do throws(FileFault) {
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(FileClientError) -> Value {
+        do throws(FileError) {
             return try await self.client.environment.blocking(.disk, throwing: work)
         } catch {
             throw .file(error)
@@ -193,7 +193,7 @@ final class PartDownload: Sendable {
     }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether a later run cannot use the parts so far.
     fileprivate var endsDownload: Bool {
         if case .changedWhileRead = self { true } else { false }

@@ -6,10 +6,10 @@ package struct PartPlan: Equatable, Sendable {
     package static let wholeLimitBytes: UInt64 = 32 << 20
     /// S3's limits for the size of any part but the last.
     package static let partBytesRange: ClosedRange<UInt64> = 5 << 20...5 << 30
-    package static let mostParts: UInt64 = 10_000
+    package static let maxParts: UInt64 = 10_000
     /// Two chunks of the store: large enough that the cost of a request is small, and small enough
     /// that a lost connection costs little.
-    static let usualPartBytes: UInt64 = 16 << 20
+    static let defaultPartBytes: UInt64 = 16 << 20
     /// The field of an uploaded object that has the size of its parts, which is needed to compute
     /// its checksum.
     package static let metadataField: StaticString = "x-amz-meta-holdfast-part-bytes"
@@ -19,14 +19,14 @@ package struct PartPlan: Equatable, Sendable {
 
     /// Parts of the usual size, doubled until their number is allowed.
     package init(sizeBytes: UInt64) {
-        var partBytes = Self.usualPartBytes
-        while Self.count(sizeBytes, partBytes) > Self.mostParts { partBytes *= 2 }
+        var partBytes = Self.defaultPartBytes
+        while Self.count(sizeBytes, partBytes) > Self.maxParts { partBytes *= 2 }
         self.init(sizeBytes: sizeBytes, partBytes: partBytes)
     }
 
     /// Parts of the wanted size, or of a larger one if there would be too many.
     package init(sizeBytes: UInt64, wanted: UInt64?) {
-        guard let wanted, Self.count(sizeBytes, wanted) <= Self.mostParts else {
+        guard let wanted, Self.count(sizeBytes, wanted) <= Self.maxParts else {
             self.init(sizeBytes: sizeBytes)
             return
         }

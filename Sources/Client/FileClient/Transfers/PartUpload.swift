@@ -11,7 +11,7 @@ final class PartUpload: Sendable {
     private let path: String
     private let file: any File
     private let status: FileStatus
-    private let fields: [(name: String, value: String)]
+    private let headers: [(name: String, value: String)]
     private let progress: TransferProgress
     /// Nil if no later run shall continue this upload.
     private let recordFile: UploadRecordFile?
@@ -31,10 +31,10 @@ final class PartUpload: Sendable {
 
     /// - Parameters:
     ///   - status: of the file as it was when it was opened.
-    ///   - fields: of the object.
+    ///   - headers: of the object.
     init(
         _ client: FileClient, _ object: RemotePath, path: String, _ file: any File,
-        _ status: FileStatus, fields: [(name: String, value: String)],
+        _ status: FileStatus, headers: [(name: String, value: String)],
         _ progress: TransferProgress
     ) async {
         self.client = client
@@ -42,7 +42,7 @@ final class PartUpload: Sendable {
         self.path = path
         self.file = file
         self.status = status
-        self.fields = fields
+        self.headers = headers
         self.progress = progress
         if let directory = client.options.stateDirectory {
             self.recordFile = await UploadRecordFile.open(
@@ -52,9 +52,9 @@ final class PartUpload: Sendable {
         }
     }
 
-    func run() async throws(FileClientFault) {
+    func run() async throws(FileClientError) {
         let opened = try await self.open()
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             try await self.sendParts(of: opened)
             try await self.complete(opened.upload)
         } catch {
@@ -73,7 +73,7 @@ final class PartUpload: Sendable {
     private var counts: PartCounts { self.state.withLock { $0.counts } }
 
     /// Finds the upload of an earlier run, or opens one and records it.
-    private func open() async throws(FileClientFault) -> Opened {
+    private func open() async throws(FileClientError) -> Opened {
         let resumption = UploadResumption.decide(
             await self.recordFile?.read(), object: self.object, sizeBytes: self.status.sizeBytes,
             modified: self.status.modified)
@@ -91,37 +91,37 @@ final class PartUpload: Sendable {
         let plan = PartPlan(
             sizeBytes: self.status.sizeBytes, wanted: self.client.options.partBytes)
         let upload = try await self.client.objects.openUpload(
-            of: self.object, partBytes: plan.partBytes, fields: self.fields)
+            of: self.object, partBytes: plan.partBytes, headers: self.headers)
         let record = UploadRecord(
             object: self.object, uploadID: upload.id, sizeBytes: self.status.sizeBytes,
             modified: self.status.modified, partBytes: plan.partBytes)
-        do throws(FileFault) { try await self.recordFile?.write(record) } catch {
+        do throws(FileError) { try await self.recordFile?.write(record) } catch {
             await upload.abandon()
             throw .file(error)
         }
         return Opened(upload: upload, plan: plan, there: [:])
     }
 
-    private func sendParts(of opened: Opened) async throws(FileClientFault) {
+    private func sendParts(of opened: Opened) async throws(FileClientError) {
         let stop = TransferStop()
         await self.client.inParallel(Array(0..<opened.plan.partCount), until: stop) { index in
-            do throws(FileClientFault) {
-                try await self.client.slots.holding { () async throws(FileClientFault) in
+            do throws(FileClientError) {
+                try await self.client.slots.holding { () async throws(FileClientError) in
                     try await self.send(index, of: opened)
                 }
             } catch {
                 stop.end(with: error)
             }
         }
-        if let fault = stop.fault { throw fault }
+        if let failure = stop.error { throw failure }
     }
 
     /// Sends one part, unless the edge has exactly its bytes already.
-    private func send(_ index: Int, of opened: Opened) async throws(FileClientFault) {
+    private func send(_ index: Int, of opened: Opened) async throws(FileClientError) {
         let slice = FileSlice(
             self.file, opened.plan.range(index), self.client.environment, self.progress)
         let hash: [UInt8]
-        do throws(FileFault) { hash = try await slice.hash() } catch { throw .file(error) }
+        do throws(FileError) { hash = try await slice.hash() } catch { throw .file(error) }
         let sha256 = Base64.encode(hash)
         let number = index + 1
         if let there = opened.there[number], there.sha256 == sha256,
@@ -131,13 +131,13 @@ final class PartUpload: Sendable {
             return self.stands(there, hash, isKept: true)
         }
         let etag: String
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             etag = try await opened.upload.put(
                 part: number, hash, sizeBytes: slice.sizeBytes, subject: self.path
             ) { slice.body() }
         } catch {
             slice.takeBack()
-            if let fault = slice.fault { throw .file(fault) }
+            if let failure = slice.error { throw .file(failure) }
             if case .refused(let refusal, _) = error, refusal.meansOtherBytes {
                 throw .changedWhileSent(path: self.path)
             }
@@ -161,7 +161,7 @@ final class PartUpload: Sendable {
         if self.recordFile != nil { self.progress.stands(part.sizeBytes) }
     }
 
-    private func complete(_ upload: MultipartUpload) async throws(FileClientFault) {
+    private func complete(_ upload: MultipartUpload) async throws(FileClientError) {
         // If the file changed between the parts, they are a mixture of two contents.
         guard try await self.isUnchanged() else { throw .changedWhileSent(path: self.path) }
         let done = self.state.withLock { $0.parts }.sorted { $0.part.number < $1.part.number }
@@ -169,11 +169,11 @@ final class PartUpload: Sendable {
             done.map(\.part), checksum: PartsDigest<SHA256>.joined(done.map(\.hash), Base64.encode))
     }
 
-    private func isUnchanged() async throws(FileClientFault) -> Bool {
+    private func isUnchanged() async throws(FileClientError) -> Bool {
         let (files, path) = (self.client.environment.files, self.path)
-        do throws(FileFault) {
+        do throws(FileError) {
             let now = try await self.client.environment.blocking(.disk) {
-                () throws(FileFault) in try files.status(path)
+                () throws(FileError) in try files.status(path)
             }
             return now?.sizeBytes == self.status.sizeBytes && now?.modified == self.status.modified
         } catch { throw .file(error) }
@@ -187,7 +187,7 @@ extension EdgeRefusal {
     }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether a later run cannot use the parts so far.
     fileprivate var endsUpload: Bool {
         if case .refused(let refusal, _) = self { return refusal.code == "NoSuchUpload" }

@@ -51,10 +51,10 @@ final class PartialDownload {
     }
 
     /// Appends bytes.
-    func append(_ bytes: [UInt8]) async throws(FileClientFault) {
+    func append(_ bytes: [UInt8]) async throws(FileClientError) {
         let file = try await self.opened()
         let (offset, before) = (self.offset, self.check)
-        self.check = try await self.blocking { () throws(FileFault) -> ContentCheck in
+        self.check = try await self.blocking { () throws(FileError) -> ContentCheck in
             try file.write(bytes, at: offset)
             return before.updated(with: bytes)
         }
@@ -66,9 +66,9 @@ final class PartialDownload {
     var mismatch: (expected: String, received: String)? { self.check.mismatch }
 
     /// Gives the file its name. With `sync`, the file survives a power cut after this returns.
-    func finish(sync: Bool) async throws(FileClientFault) {
+    func finish(sync: Bool) async throws(FileClientError) {
         let (file, ending, size) = (try await self.opened(), self.ending, self.offset)
-        try await self.environment.blocking(.disk) { () throws(FileClientFault) in
+        try await self.environment.blocking(.disk) { () throws(FileClientError) in
             try ending.finish(file, sizeBytes: size, sync: sync)
         }
         self.files.gone(self.temporary)
@@ -78,13 +78,13 @@ final class PartialDownload {
 
     /// Appends all bytes of a small file and finishes it, in one turn of the disk's threads instead of four. Returns false,
     /// and writes nothing, if they don't have the checksum.
-    func finish(whole bytes: [UInt8]) async throws(FileClientFault) -> Bool {
+    func finish(whole bytes: [UInt8]) async throws(FileClientError) -> Bool {
         let (ending, check, directory) = (self.ending, self.check, self.directory)
         let folders = Self.folders(of: self.name)
         self.files.made(self.temporary)
         defer { self.files.gone(self.temporary) }
         let isWritten = try await self.environment.blocking(.disk) {
-            () throws(FileClientFault) -> Bool in
+            () throws(FileClientError) -> Bool in
             guard check.updated(with: bytes).mismatch == nil else { return false }
             try Self.makeFolders(folders, in: directory, ending.files)
             try ending.write(bytes)
@@ -108,13 +108,13 @@ final class PartialDownload {
         let isExecutable: Bool
         let modified: Timestamp?
 
-        func write(_ bytes: [UInt8]) throws(FileClientFault) {
-            let file = try PartialDownload.calling { () throws(FileFault) in
+        func write(_ bytes: [UInt8]) throws(FileClientError) {
+            let file = try PartialDownload.calling { () throws(FileError) in
                 try self.files.open(self.temporary, .create)
             }
             defer { file.close() }
-            do throws(FileClientFault) {
-                try PartialDownload.calling { () throws(FileFault) in try file.write(bytes, at: 0) }
+            do throws(FileClientError) {
+                try PartialDownload.calling { () throws(FileError) in try file.write(bytes, at: 0) }
                 try self.finish(file, sizeBytes: UInt64(bytes.count), sync: false)
             } catch {
                 self.removeTemporary()
@@ -122,8 +122,8 @@ final class PartialDownload {
             }
         }
 
-        func finish(_ file: any File, sizeBytes: UInt64, sync: Bool) throws(FileClientFault) {
-            let isBlocked = try PartialDownload.calling { () throws(FileFault) -> Bool in
+        func finish(_ file: any File, sizeBytes: UInt64, sync: Bool) throws(FileClientError) {
+            let isBlocked = try PartialDownload.calling { () throws(FileError) -> Bool in
                 if try self.files.kind(self.path) == .directory { return true }
                 // An earlier version of the object may have been longer.
                 if try file.sizeBytes() != sizeBytes { try file.truncate(to: sizeBytes) }
@@ -138,7 +138,7 @@ final class PartialDownload {
         }
 
         func removeTemporary() {
-            do throws(FileFault) { try self.files.remove(self.temporary) } catch {
+            do throws(FileError) { try self.files.remove(self.temporary) } catch {
                 // The transfer has failed already, and reports that fault.
             }
         }
@@ -158,13 +158,13 @@ final class PartialDownload {
         }
     }
 
-    private func opened() async throws(FileClientFault) -> any File {
+    private func opened() async throws(FileClientError) -> any File {
         if let file = self.file { return file }
         let (files, temporary) = (self.environment.files, self.temporary)
         try await Self.makeFolders(
             Self.folders(of: self.name), in: self.directory, self.environment)
         self.files.made(temporary)
-        let file = try await self.blocking { () throws(FileFault) -> any File in
+        let file = try await self.blocking { () throws(FileError) -> any File in
             try files.open(temporary, .create)
         }
         self.file = file
@@ -175,17 +175,17 @@ final class PartialDownload {
     /// since a link could lead out of the directory.
     static func makeFolders(
         _ folders: [String], in directory: String, _ environment: any Environment
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let files = environment.files
-        try await environment.blocking(.disk) { () throws(FileClientFault) in
+        try await environment.blocking(.disk) { () throws(FileClientError) in
             try Self.makeFolders(folders, in: directory, files)
         }
     }
 
     private static func makeFolders(
         _ folders: [String], in directory: String, _ files: any FileSystem
-    ) throws(FileClientFault) {
-        let blocked = try Self.calling { () throws(FileFault) -> (path: String, kind: FileKind)? in
+    ) throws(FileClientError) {
+        let blocked = try Self.calling { () throws(FileError) -> (path: String, kind: FileKind)? in
             try files.makeDirectory(directory)
             for folder in folders {
                 let path = "\(directory)/\(folder)"
@@ -201,9 +201,9 @@ final class PartialDownload {
     }
 
     private static func calling<Value>(
-        _ calls: () throws(FileFault) -> Value
-    ) throws(FileClientFault) -> Value {
-        do throws(FileFault) { return try calls() } catch { throw .file(error) }
+        _ calls: () throws(FileError) -> Value
+    ) throws(FileClientError) -> Value {
+        do throws(FileError) { return try calls() } catch { throw .file(error) }
     }
 
     /// The folders of `a/b/c`: `a` and `a/b`.
@@ -217,9 +217,9 @@ final class PartialDownload {
     }
 
     private func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(FileFault) -> Value
-    ) async throws(FileClientFault) -> Value {
-        do throws(FileFault) {
+        _ work: @escaping @Sendable () throws(FileError) -> Value
+    ) async throws(FileClientError) -> Value {
+        do throws(FileError) {
             return try await self.environment.blocking(.disk, throwing: work)
         } catch {
             throw .file(error)

@@ -21,7 +21,7 @@ package struct PartialRecord: Equatable, Sendable {
 
     private static let version: UInt8 = 1
     static let headBytes = 53
-    package static var limitBytes: Int { Self.headBytes + Int(PartPlan.mostParts) }
+    package static var limitBytes: Int { Self.headBytes + Int(PartPlan.maxParts) }
 
     package init(etag: String, plan: PartPlan) {
         self.etag = etag
@@ -34,7 +34,7 @@ package struct PartialRecord: Equatable, Sendable {
     package init?(_ bytes: [UInt8], etag: String, sizeBytes: UInt64) {
         guard bytes.count >= Self.headBytes else { return nil }
         let head = Array(bytes.prefix(Self.headBytes))
-        do throws(FormatFault) {
+        do throws(FormatError) {
             var reader = ByteReader(head)
             guard try reader.read(UInt8.self) == Self.version,
                 try Array(reader.readRaw(32)) == SHA256.hash(Array(etag.utf8)),

@@ -12,7 +12,7 @@
 ///
 /// A pattern that matches a folder matches all that is in it.
 package struct PathPattern: Sendable {
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         case empty
         case tooLong(limitCharacters: Int)
         /// `[` without `]`, `{` without `}`, or `\` at the end.
@@ -22,7 +22,7 @@ package struct PathPattern: Sendable {
 
     /// Matching takes time in proportion to the path's length times the pattern's.
     package static let limitCharacters = 1024
-    package static let mostAlternatives = 64
+    package static let maxAlternatives = 64
 
     private enum Step: Sendable {
         case one(Unicode.Scalar)
@@ -44,7 +44,7 @@ package struct PathPattern: Sendable {
     package let text: String
     private let alternatives: [Alternative]
 
-    package init(_ text: String) throws(Fault) {
+    package init(_ text: String) throws(Failure) {
         self.text = text
         let scalars = Array(text.unicodeScalars)
         guard !scalars.isEmpty else { throw .empty }
@@ -113,7 +113,7 @@ package struct PathPattern: Sendable {
 
     private static func alternative(
         _ scalars: [Unicode.Scalar], _ text: String
-    ) throws(Fault) -> Alternative {
+    ) throws(Failure) -> Alternative {
         var rest = scalars[...]
         var alternative = Alternative()
         if rest.first == "/" { rest.removeFirst() } else { alternative.steps = Self.anyFolders }
@@ -151,7 +151,7 @@ package struct PathPattern: Sendable {
     /// What follows a `[`; a `]` that comes first is one of the characters.
     private static func set(
         _ rest: inout ArraySlice<Unicode.Scalar>, _ text: String
-    ) throws(Fault) -> Step {
+    ) throws(Failure) -> Step {
         var isNegated = false
         if rest.first == "!" || rest.first == "^" {
             isNegated = true
@@ -178,7 +178,7 @@ package struct PathPattern: Sendable {
     /// The patterns that braces stand for, the first brace first.
     private static func expanded(
         _ scalars: [Unicode.Scalar], _ text: String
-    ) throws(Fault) -> [[Unicode.Scalar]] {
+    ) throws(Failure) -> [[Unicode.Scalar]] {
         var open = [scalars]
         var done: [[Unicode.Scalar]] = []
         while let pattern = open.popLast() {
@@ -188,8 +188,8 @@ package struct PathPattern: Sendable {
             }
             let (before, after) = (pattern[..<braces.start], pattern[braces.end...])
             open += braces.choices.reversed().map { Array(before) + $0 + Array(after) }
-            guard open.count + done.count <= Self.mostAlternatives else {
-                throw .tooManyAlternatives(limit: Self.mostAlternatives)
+            guard open.count + done.count <= Self.maxAlternatives else {
+                throw .tooManyAlternatives(limit: Self.maxAlternatives)
             }
         }
         return done
@@ -198,7 +198,7 @@ package struct PathPattern: Sendable {
     /// The first `{…}` that is not escaped and in no set, with what its commas divide.
     private static func firstBraces(
         _ pattern: [Unicode.Scalar], _ text: String
-    ) throws(Fault) -> (start: Int, end: Int, choices: [[Unicode.Scalar]])? {
+    ) throws(Failure) -> (start: Int, end: Int, choices: [[Unicode.Scalar]])? {
         var (start, depth): (Int?, Int) = (nil, 0)
         var choices: [[Unicode.Scalar]] = [[]]
         var index = 0
@@ -231,7 +231,7 @@ package struct PathPattern: Sendable {
     }
 }
 
-extension PathPattern.Fault: CustomStringConvertible {
+extension PathPattern.Failure: CustomStringConvertible {
     package var description: String {
         switch self {
         case .empty: "an empty pattern matches nothing"

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import HTTPSyntax
 import IORuntime
 import Primitives
@@ -13,7 +13,7 @@ struct SameFiles {
     let trustsTimes: Bool
 
     /// In a folder that gets fewer files, each of them has a request of its own: the folder may have many others.
-    private static let leastFiles = 4
+    private static let minFiles = 4
 
     /// What became clear of a folder's uploads.
     struct Verdict: Sendable {
@@ -35,7 +35,7 @@ struct SameFiles {
         let found = Mutex(Verdict())
         await self.client.inParallel(folders.sorted { $0.key < $1.key }, until: stop) {
             folder, uploads in
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 let verdict = try await self.compare(uploads, with: folder, progress)
                 found.withLock { $0 = $0 + verdict }
             } catch {
@@ -48,9 +48,9 @@ struct SameFiles {
 
     private func compare(
         _ uploads: [PlannedUpload], with folder: String, _ progress: TransferProgress
-    ) async throws(FileClientFault) -> Verdict {
-        guard uploads.count >= Self.leastFiles,
-            let there = try await self.client.slots.holding({ () async throws(FileClientFault) in
+    ) async throws(FileClientError) -> Verdict {
+        guard uploads.count >= Self.minFiles,
+            let there = try await self.client.slots.holding({ () async throws(FileClientError) in
                 try await self.client.objects.drives.hashes(
                     inFolder: self.destination.with(key: folder).description)
             })
@@ -71,7 +71,7 @@ struct SameFiles {
                 verdict.unknown.append(upload)
                 continue
             }
-            do throws(FileClientFault) {
+            do throws(FileClientError) {
                 if try await check.isContent(
                     ofFile: upload.path, sizeBytes: file.sizeBytes, self.client.environment)
                 {
@@ -103,14 +103,14 @@ extension DriveClient {
 
     /// The files in a folder, by their folded names. Nil if this is no folder, or if an edge of an older release has
     /// answered.
-    func hashes(inFolder path: String) async throws(FileClientFault) -> [[UInt8]: HashedFile]? {
-        let fields = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
+    func hashes(inFolder path: String) async throws(FileClientError) -> [[UInt8]: HashedFile]? {
+        let headers = ("fields", "name,kind,size,content_hash,modified_at,updated_at")
         var files: [[UInt8]: HashedFile] = [:]
         var page: JSONValue?
         let folder: JSONValue?
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             let answer = try await self.ask(
-                .get, ["files"], query: [("path", path), ("children", "10000"), fields],
+                .get, ["files"], query: [("path", path), ("children", "10000"), headers],
                 about: path)
             folder = JSONValue(answer.body)
             page = folder?["children"]
@@ -133,7 +133,7 @@ extension DriveClient {
             page = JSONValue(
                 try await self.ask(
                     .get, ["files", id, "children"],
-                    query: [("limit", "10000"), ("cursor", cursor), fields], about: path
+                    query: [("limit", "10000"), ("cursor", cursor), headers], about: path
                 ).body)
         }
         return nil

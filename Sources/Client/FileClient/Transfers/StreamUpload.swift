@@ -11,10 +11,10 @@ extension FileClient {
     /// - Parameter read: returns this number of bytes; fewer only at the end, and none after it.
     package func put(
         readingFrom read:
-            @escaping @Sendable (_ count: Int) async throws(FileClientFault) -> [UInt8],
+            @escaping @Sendable (_ count: Int) async throws(FileClientError) -> [UInt8],
         as object: RemotePath, progress: TransferProgress = TransferProgress()
-    ) async throws(FileClientFault) {
-        let partBytes = self.options.partBytes ?? PartPlan.usualPartBytes
+    ) async throws(FileClientError) {
+        let partBytes = self.options.partBytes ?? PartPlan.defaultPartBytes
         let first = try await read(Int(partBytes))
         progress.found(files: 1, bytes: UInt64(first.count))
         if first.count < Int(partBytes) {
@@ -55,13 +55,13 @@ private final class StreamUpload: Sendable {
 
     func run(
         _ first: [UInt8], _ partBytes: Int,
-        _ read: @Sendable (Int) async throws(FileClientFault) -> [UInt8]
-    ) async throws(FileClientFault) {
+        _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
+    ) async throws(FileClientError) {
         let upload = try await self.client.objects.openUpload(
             of: self.object, partBytes: UInt64(partBytes))
         self.client.streamedUploads.withLock { $0[upload.id] = upload }
         defer { self.client.streamedUploads.withLock { $0[upload.id] = nil } }
-        do throws(FileClientFault) {
+        do throws(FileClientError) {
             try await self.sendParts(of: upload, first, partBytes, read)
             let done = self.parts.withLock { $0 }.sorted { $0.part.number < $1.part.number }
             try await upload.complete(
@@ -75,41 +75,41 @@ private final class StreamUpload: Sendable {
 
     private func sendParts(
         of upload: MultipartUpload, _ first: [UInt8], _ partBytes: Int,
-        _ read: @Sendable (Int) async throws(FileClientFault) -> [UInt8]
-    ) async throws(FileClientFault) {
+        _ read: @Sendable (Int) async throws(FileClientError) -> [UInt8]
+    ) async throws(FileClientError) {
         let stop = TransferStop()
         await withTaskGroup(of: Void.self) { group in
             var piece = first
             var number = 0
-            while !piece.isEmpty, stop.fault == nil {
+            while !piece.isEmpty, stop.error == nil {
                 number += 1
-                guard number <= PartPlan.mostParts else {
-                    let most = UInt64(partBytes) * PartPlan.mostParts
+                guard number <= PartPlan.maxParts else {
+                    let most = UInt64(partBytes) * PartPlan.maxParts
                     return stop.end(with: .streamTooLong(self.object, limitBytes: most))
                 }
                 if number > self.client.options.jobs { await group.next() }
                 let (bytes, part) = (piece, number)
                 group.addTask {
-                    do throws(FileClientFault) {
+                    do throws(FileClientError) {
                         try await self.send(bytes, as: part, of: upload)
                     } catch {
                         stop.end(with: error)
                     }
                 }
                 guard piece.count == partBytes else { break }
-                do throws(FileClientFault) { piece = try await read(partBytes) } catch {
+                do throws(FileClientError) { piece = try await read(partBytes) } catch {
                     return stop.end(with: error)
                 }
                 self.progress.found(files: 0, bytes: UInt64(piece.count))
             }
             self.progress.foundAll()
         }
-        if let fault = stop.fault { throw fault }
+        if let failure = stop.error { throw failure }
     }
 
     private func send(
         _ bytes: [UInt8], as number: Int, of upload: MultipartUpload
-    ) async throws(FileClientFault) {
+    ) async throws(FileClientError) {
         let hash = SHA256.hash(bytes)
         let sha256 = Base64.encode(hash)
         let etag = try await upload.put(

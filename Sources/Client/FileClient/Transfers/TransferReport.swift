@@ -115,7 +115,7 @@ struct PartCounts: Sendable {
 
 /// What a transfer reports about single files while it continues with others.
 package enum TransferEvent: Equatable, Sendable {
-    case failed(FileClientFault)
+    case failed(FileClientError)
     /// Found in a folder, and neither a file nor a folder.
     case skipped(path: String, FileKind)
 }

@@ -17,9 +17,9 @@ final class TransferSlots: Sendable {
     }
 
     /// Does `work` as soon as there is a slot. `work` must not ask for another slot.
-    func holding<Value: Sendable, Fault: Error>(
-        _ work: () async throws(Fault) -> Value
-    ) async throws(Fault) -> Value {
+    func holding<Value: Sendable, Failure: Error>(
+        _ work: () async throws(Failure) -> Value
+    ) async throws(Failure) -> Value {
         await self.acquire()
         defer { self.release() }
         return try await work()

@@ -3,15 +3,15 @@ import Synchronization
 
 /// Ends a transfer of many files for a reason that all of them share.
 final class TransferStop: Sendable {
-    private let state = Mutex<FileClientFault?>(nil)
+    private let state = Mutex<FileClientError?>(nil)
 
-    var fault: FileClientFault? { self.state.withLock { $0 } }
+    var error: FileClientError? { self.state.withLock { $0 } }
 
     /// Only the first reason is kept.
-    func end(with fault: FileClientFault) { self.state.withLock { $0 = $0 ?? fault } }
+    func end(with error: FileClientError) { self.state.withLock { $0 = $0 ?? error } }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether other files would fail for the same reason.
     var befallsAll: Bool {
         switch self {

@@ -9,7 +9,7 @@ package struct TransferText: Sendable {
 
     /// The time over which the rate is computed.
     package static let rateWindow: Duration = .seconds(10)
-    private static let mostSamples = 128
+    private static let maxSamples = 128
     private static let barColumns = 24
 
     /// - Parameter verb: what is done, as a past participle: `stored`.
@@ -21,7 +21,7 @@ package struct TransferText: Sendable {
     /// Records the progress. Call it regularly.
     package mutating func sample(_ counts: TransferProgress.Counts, at now: Instant) {
         self.samples.append((now, counts.bytesDone))
-        while self.samples.count > Self.mostSamples
+        while self.samples.count > Self.maxSamples
             || (self.samples.count > 2 && now - self.samples[1].at >= Self.rateWindow)
         { self.samples.removeFirst() }
     }

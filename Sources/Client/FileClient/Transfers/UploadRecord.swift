@@ -64,7 +64,7 @@ package enum UploadRecordFormat {
     package static func decode(_ bytes: [UInt8]) -> UploadRecord? {
         guard bytes.count > 4, bytes.count <= Self.limitBytes else { return nil }
         let body = bytes.dropLast(4)
-        do throws(FormatFault) {
+        do throws(FormatError) {
             var checksum = ByteReader(bytes.suffix(4))
             guard try checksum.read(UInt32.self) == CRC32C.of(Array(body)) else { return nil }
             var reader = ByteReader(body)
@@ -98,7 +98,7 @@ final class UploadRecordFile: Sendable {
         let path = "\(folder)/\(name)"
         let files = environment.files
         let file = await environment.blocking(.disk) { () -> (any File)? in
-            do throws(FileFault) {
+            do throws(FileError) {
                 try files.makeDirectory(folder)
                 let file = try files.open(path, .openOrCreate)
                 if try file.tryLock() { return file }
@@ -120,7 +120,7 @@ final class UploadRecordFile: Sendable {
     func read() async -> UploadRecord? {
         let file = self.file
         return await self.environment.blocking(.disk) {
-            do throws(FileFault) {
+            do throws(FileError) {
                 return UploadRecordFormat.decode(
                     try file.read(UploadRecordFormat.limitBytes, at: 0))
             } catch { return nil }
@@ -128,9 +128,9 @@ final class UploadRecordFile: Sendable {
     }
 
     /// Written in place. If a record is torn, the upload starts again.
-    func write(_ record: UploadRecord) async throws(FileFault) {
+    func write(_ record: UploadRecord) async throws(FileError) {
         let (file, bytes) = (self.file, UploadRecordFormat.encode(record))
-        try await self.environment.blocking(.disk) { () throws(FileFault) in
+        try await self.environment.blocking(.disk) { () throws(FileError) in
             try file.truncate(to: 0)
             try file.write(bytes, at: 0)
             try file.sync()
@@ -140,7 +140,7 @@ final class UploadRecordFile: Sendable {
     func remove() async {
         let (files, path) = (self.environment.files, self.path)
         await self.environment.blocking(.disk) {
-            do throws(FileFault) { try files.remove(path) } catch {
+            do throws(FileError) { try files.remove(path) } catch {
                 // The next run detects the record of an upload that has ended.
             }
         }

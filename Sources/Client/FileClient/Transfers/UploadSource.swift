@@ -16,7 +16,7 @@ final class UploadSource {
     private var digest: SHA256Digest?
 
     /// Why the file ended the last attempt's body early; nil if it did not.
-    private(set) var fault: FileFault?
+    private(set) var error: FileError?
     /// The SHA-256 of the content; nil if the file is large and `hash` was not called.
     private var knownHash: [UInt8]?
 
@@ -37,9 +37,9 @@ final class UploadSource {
     /// Opens the file, and reads it if it is small.
     init(
         _ path: String, _ environment: any Environment, _ progress: TransferProgress
-    ) async throws(FileFault) {
+    ) async throws(FileError) {
         let files = environment.files
-        let opened = try await environment.blocking(.disk) { () throws(FileFault) -> Opened in
+        let opened = try await environment.blocking(.disk) { () throws(FileError) -> Opened in
             let file = try files.open(path, .read)
             let size = try file.sizeBytes()
             guard let status = try files.status(path) else { throw .notFound(path: path) }
@@ -62,7 +62,7 @@ final class UploadSource {
     }
 
     /// The SHA-256 of the content. Reads the whole file if it is large.
-    func hash() async throws(FileFault) -> [UInt8] {
+    func hash() async throws(FileError) -> [UInt8] {
         if let hash = self.knownHash { return hash }
         let file: any File
         switch self.content {
@@ -74,7 +74,7 @@ final class UploadSource {
         while position < self.sizeBytes {
             let (offset, before) = (position, digest)
             let (count, after) = try await self.environment.blocking(.disk) {
-                () throws(FileFault) -> (Int, SHA256Digest) in
+                () throws(FileError) -> (Int, SHA256Digest) in
                 let piece = try file.read(TransferBounds.pieceBytes, at: offset)
                 var digest = before
                 digest.update(piece)
@@ -94,7 +94,7 @@ final class UploadSource {
     func body() -> RequestBody {
         self.progress.takenBack(self.offset)
         self.offset = 0
-        self.fault = nil
+        self.error = nil
         if case .whole(let whole) = self.content {
             self.offset = self.sizeBytes
             self.progress.moved(whole.count)
@@ -118,13 +118,13 @@ final class UploadSource {
         self.offset = 0
     }
 
-    private func next() async throws(FileFault) -> ArraySlice<UInt8>? {
+    private func next() async throws(FileError) -> ArraySlice<UInt8>? {
         guard case .file(let file) = self.content, self.offset < self.sizeBytes else { return nil }
         let count = Int(min(UInt64(TransferBounds.pieceBytes), self.sizeBytes - self.offset))
         let (offset, before) = (self.offset, self.digest)
-        do throws(FileFault) {
+        do throws(FileError) {
             let (piece, after) = try await self.environment.blocking(.disk) {
-                () throws(FileFault) -> ([UInt8], SHA256Digest?) in
+                () throws(FileError) -> ([UInt8], SHA256Digest?) in
                 let piece = try file.read(count, at: offset)
                 var digest = before
                 digest?.update(piece)
@@ -135,7 +135,7 @@ final class UploadSource {
             self.progress.moved(piece.count)
             return piece.isEmpty ? nil : piece[...]
         } catch {
-            self.fault = error
+            self.error = error
             throw error
         }
     }

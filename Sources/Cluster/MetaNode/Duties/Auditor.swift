@@ -29,7 +29,7 @@ struct Auditor: LeaderDuty {
     private static let correctionsPerAudit = CatalogLimits.chunksPerSweep
     /// An audit that would lower more counts than this reports an error and lowers none. So many
     /// single references do not get lost, so the audit is probably wrong.
-    private static let mostLowered = 256
+    private static let maxLowered = 256
 
     init(_ lead: Leadership) {
         self.lead = lead
@@ -37,32 +37,32 @@ struct Auditor: LeaderDuty {
     }
 
     /// Why an audit ended early.
-    private enum AuditFault: Error {
+    private enum AuditError: Error {
         /// The leadership has ended, or the node stops.
         case over
-        case store(StoreFault)
+        case store(StoreError)
     }
 
-    mutating func usualPause() -> Duration {
+    mutating func defaultPause() -> Duration {
         self.periods.next(of: self.lead.settings.sweep.auditPeriod)
     }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
-        do throws(AuditFault) {
+    mutating func step() async throws(StoreError) -> Duration? {
+        do throws(AuditError) {
             if let state = self.lead.state {
                 self.lead.reports.audited(self.lead.group, try await self.audit(state))
             }
         } catch {
-            if case .store(let fault) = error { throw fault }
+            if case .store(let failure) = error { throw failure }
         }
         return nil
     }
 
-    private func audit(_ state: GroupState) async throws(AuditFault) -> AuditFigures {
+    private func audit(_ state: GroupState) async throws(AuditError) -> AuditFigures {
         let view = CatalogView(state.store.snapshot())
         let asOf: LogIndex
-        do throws(StoreFault) {
-            asOf = try await self.lead.blocking { () throws(StoreFault) in
+        do throws(StoreError) {
+            asOf = try await self.lead.blocking { () throws(StoreError) in
                 try view.applied()?.index ?? .zero
             }
         } catch { throw .store(error) }
@@ -84,7 +84,7 @@ struct Auditor: LeaderDuty {
     /// Counts the chunks of a part one by one, or as many of them as can be counted at once.
     private func differences(
         in part: ReferencePart, of view: CatalogView
-    ) async throws(AuditFault) -> [CorrectReferences.Correction] {
+    ) async throws(AuditError) -> [CorrectReferences.Correction] {
         var part = part
         while true {
             let tally = try await self.walk(
@@ -96,14 +96,14 @@ struct Auditor: LeaderDuty {
 
     private func walk<Count: ReferenceCounting & Sendable>(
         _ view: CatalogView, _ count: Count
-    ) async throws(AuditFault) -> Count {
+    ) async throws(AuditError) -> Count {
         var walk = ReferenceWalk()
         var count = count
         while !walk.isFinished {
             let (place, before) = (walk, count)
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 (walk, count) = try await self.lead.blocking {
-                    () throws(StoreFault) -> (ReferenceWalk, Count) in
+                    () throws(StoreError) -> (ReferenceWalk, Count) in
                     var (walk, count) = (place, before)
                     try walk.step(over: view, limit: Self.rowsPerStep, into: &count)
                     return (walk, count)
@@ -127,7 +127,7 @@ struct Auditor: LeaderDuty {
                 "group": "\(self.lead.group)", "chunks": "\(corrections.count)",
                 "lowered": "\(lowered)", "first": "\(corrections[0].key)",
             ])
-        let isBelievable = lowered <= Self.mostLowered
+        let isBelievable = lowered <= Self.maxLowered
         let accepted = isBelievable ? corrections : corrections.filter { $0.delta > 0 }
         self.lead.reports.audit.disbelieved.add(UInt64(corrections.count - accepted.count))
         guard !accepted.isEmpty else { return [] }

@@ -22,22 +22,22 @@ struct BucketAccounting: LeaderDuty {
 
     init(_ lead: Leadership) { self.lead = lead }
 
-    mutating func usualPause() -> Duration { Self.period }
+    mutating func defaultPause() -> Duration { Self.period }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
+    mutating func step() async throws(StoreError) -> Duration? {
         if !self.hasCountedOldBuckets {
             self.hasCountedOldBuckets = try await self.countOldBuckets()
         }
         let last = self.last
         let usages =
-            try await self.lead.read { (view) throws(StoreFault) in
+            try await self.lead.read { (view) throws(StoreError) in
                 try view.usages(after: last, limit: Self.bucketsPerStep)
             } ?? []
         // It may have come from a group that hadn't counted it yet.
         for usage in usages where !usage.isCounted { _ = try await self.count(usage) }
         for owner in Set(usages.map(\.owner)).sorted() {
-            guard let user = PersonName(owner.text) else { continue }
-            do throws(ClusterFault) {
+            guard let user = UserName(owner.text) else { continue }
+            do throws(ClusterError) {
                 try await self.settle(usages.filter { $0.owner == owner }, with: user)
             } catch {
                 // The limits stay as they are, and the next round tries again.
@@ -47,7 +47,7 @@ struct BucketAccounting: LeaderDuty {
         return self.last == nil ? nil : Self.stepPause
     }
 
-    private func settle(_ usages: [BucketUsage], with owner: PersonName) async throws(ClusterFault)
+    private func settle(_ usages: [BucketUsage], with owner: UserName) async throws(ClusterError)
     {
         let cluster = self.lead.cluster
         let drive = try await cluster.ownDrive(of: owner, deadline: self.lead.now + Self.timeout)
@@ -67,11 +67,11 @@ struct BucketAccounting: LeaderDuty {
     }
 
     /// Returns false if it couldn't finish.
-    private func countOldBuckets() async throws(StoreFault) -> Bool {
+    private func countOldBuckets() async throws(StoreError) -> Bool {
         var last: BucketName?
         repeat {
             let list = ListBuckets(owner: nil, after: last, limit: Self.bucketsPerStep)
-            let page = try await self.lead.read { (view) throws(StoreFault) in
+            let page = try await self.lead.read { (view) throws(StoreError) in
                 let buckets = try view.buckets(list)
                 var usages: [BucketUsage] = []
                 for bucket in buckets where !bucket.isDrive {
@@ -90,14 +90,14 @@ struct BucketAccounting: LeaderDuty {
     }
 
     /// Returns false if the result couldn't be recorded.
-    private func count(_ usage: BucketUsage) async throws(StoreFault) -> Bool {
-        let begun = try await self.lead.read { (view) throws(StoreFault) in
+    private func count(_ usage: BucketUsage) async throws(StoreError) -> Bool {
+        let begun = try await self.lead.read { (view) throws(StoreError) in
             try BucketCount(of: usage.bucket, ownedBy: usage.owner, in: view)
         }
         guard var count = begun else { return false }
         while !count.isDone {
             guard await self.lead.lasts(after: Self.stepPause) else { return false }
-            count = try await self.lead.blocking { [count] () throws(StoreFault) in
+            count = try await self.lead.blocking { [count] () throws(StoreError) in
                 try count.advanced()
             }
         }

@@ -21,11 +21,11 @@ protocol LeaderDuty: Sendable {
     init(_ lead: Leadership)
 
     /// How long to wait before the next step, as a rule.
-    mutating func usualPause() -> Duration
+    mutating func defaultPause() -> Duration
 
     /// Does one step. Returns how long to wait before the next one; nil: the usual pause. The
     /// runner checks the leadership before each step, so a step that finds it ended returns nil.
-    mutating func step() async throws(StoreFault) -> Duration?
+    mutating func step() async throws(StoreError) -> Duration?
 
     /// Called once, when the leadership has ended or the node stops.
     func end() async
@@ -40,8 +40,8 @@ extension LeaderDuty {
     fileprivate static func perform(_ lead: Leadership) async {
         var duty = Self(lead)
         var pause: Duration?
-        while await lead.lasts(after: pause ?? duty.usualPause()) {
-            do throws(StoreFault) { pause = try await duty.step() } catch {
+        while await lead.lasts(after: pause ?? duty.defaultPause()) {
+            do throws(StoreError) { pause = try await duty.step() } catch {
                 lead.logger.warning(
                     "a duty of the group's leader can't read the group's state",
                     ["duty": Self.name, "group": "\(lead.group)", "reason": "\(error)"])
@@ -60,7 +60,7 @@ struct Leadership: Sendable {
 
     /// Everything that the leader of a data group does in the background, one line for each duty.
     private static let duties: [any LeaderDuty.Type] = [
-        Sweeper.self, Placer.self, Auditor.self, VersionExpiry.self, RowEnding.self,
+        Sweeper.self, Placer.self, Auditor.self, VersionExpiry.self, RowExpiry.self,
         ShareDelivery.self, JobRevival.self, SlotMover.self, BucketAccounting.self,
     ]
 
@@ -113,18 +113,18 @@ struct Leadership: Sendable {
 
     /// Reads the group's state as it is now. Nil once the group has no state here any more.
     func read<Value: Sendable>(
-        _ body: @escaping @Sendable (CatalogView) throws(StoreFault) -> Value
-    ) async throws(StoreFault) -> Value? {
+        _ body: @escaping @Sendable (CatalogView) throws(StoreError) -> Value
+    ) async throws(StoreError) -> Value? {
         guard let state = self.state else { return nil }
-        return try await self.blocking { () throws(StoreFault) in
+        return try await self.blocking { () throws(StoreError) in
             try body(CatalogView(state.store.snapshot()))
         }
     }
 
     /// Runs work that reads the disk in the pool.
     func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable () throws(StoreFault) -> Value
-    ) async throws(StoreFault) -> Value {
+        _ work: @escaping @Sendable () throws(StoreError) -> Value
+    ) async throws(StoreError) -> Value {
         try await self.environment.blocking(.metadata, throwing: work)
     }
 

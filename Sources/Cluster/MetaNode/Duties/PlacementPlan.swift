@@ -36,7 +36,7 @@ package struct PlacementPlan: Sendable {
     package init(
         of view: CatalogView, by layout: Layout, after walk: Walk?, at clock: Timestamp,
         _ settings: PlacementSettings
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.ledger = try view.repairLedger()
         self.lackingSince = try view.lackingSince()
         self.layout = layout
@@ -79,7 +79,7 @@ package struct PlacementPlan: Sendable {
     /// began.
     private mutating func goOn(
         _ before: Walk?, over view: CatalogView, rows: Int
-    ) throws(StoreFault) -> LogIndex? {
+    ) throws(StoreError) -> LogIndex? {
         guard let wanted = self.ledger.walkWantedFrom else { return nil }
         var walk = Walk(begun: self.applied.index)
         if let before, before.begun >= wanted { walk = before }

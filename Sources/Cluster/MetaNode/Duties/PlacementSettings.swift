@@ -18,13 +18,13 @@ package struct PlacementSettings: Sendable, Equatable {
     package var chunksPerCommand = 512
     /// How long a store may be silent before the leader of group 0 gives its chunks to others. Much
     /// longer than a restart of a machine takes, because all chunks of the store are copied then.
-    package var storePatience: Duration = .seconds(600)
+    package var storeTimeout: Duration = .seconds(600)
     /// A store gets chunks only if it was heard within this time.
     package var newsLifetime: Duration = .seconds(10)
     /// How long the size that a store has reported for its disk is used.
     package var diskSizeLifetime: Duration = .seconds(600)
     /// The longest time that a change of the layout waits until the last change is complete.
-    package var changePatience: Duration = .seconds(3_600)
+    package var changeTimeout: Duration = .seconds(3_600)
 
     package init() {}
 }

@@ -28,7 +28,7 @@ struct Placer: LeaderDuty {
         self.periods = SpreadPeriods(lead.environment)
     }
 
-    mutating func usualPause() -> Duration { self.periods.next(of: self.settings.period) }
+    mutating func defaultPause() -> Duration { self.periods.next(of: self.settings.period) }
 
     func end() async {
         // The next leader reports the repairs. If that is this node again, it has reported them
@@ -36,10 +36,10 @@ struct Placer: LeaderDuty {
         if await !self.lead.isLedHere { self.lead.reports.noteRepairs(nil, of: self.lead.group) }
     }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
+    mutating func step() async throws(StoreError) -> Duration? {
         guard let layout = self.lead.layout, let time = self.lead.time else { return nil }
         let (walk, settings) = (self.walk, self.settings)
-        let found = try await self.lead.read { (view) throws(StoreFault) in
+        let found = try await self.lead.read { (view) throws(StoreError) in
             try PlacementPlan(of: view, by: layout, after: walk, at: time, settings)
         }
         guard let plan = found else { return nil }

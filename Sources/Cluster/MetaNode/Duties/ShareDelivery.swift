@@ -5,7 +5,7 @@ import OrderedStorage
 import Primitives
 import Telemetry
 
-/// Tells people's groups what was shared with them in the drives of this group.
+/// Tells users' groups what was shared with them in the drives of this group.
 struct ShareDelivery: LeaderDuty {
     static let name = "shares"
     private let lead: Leadership
@@ -16,24 +16,24 @@ struct ShareDelivery: LeaderDuty {
 
     init(_ lead: Leadership) { self.lead = lead }
 
-    mutating func usualPause() -> Duration { Self.pause }
+    mutating func defaultPause() -> Duration { Self.pause }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
-        let notices = try await self.lead.read { (view) throws(StoreFault) in
+    mutating func step() async throws(StoreError) -> Duration? {
+        let notices = try await self.lead.read { (view) throws(StoreError) in
             try view.shareNotices(limit: Self.noticesPerStep)
         }
         // One group that doesn't answer must not hold up the others.
         var silent: Set<Slot> = []
         for notice in notices ?? [] where !silent.contains(notice.recipient.slot) {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 try await self.lead.cluster.deliver(
                     notice, deadline: self.lead.now + Self.timeout)
             } catch {
                 // The notice stays, and the next step tries again.
                 silent.insert(notice.recipient.slot)
                 self.lead.logger.warning(
-                    "a person's group can't be told what is shared",
-                    ["person": "\(notice.recipient)", "reason": "\(error)"])
+                    "a user's group can't be told what is shared",
+                    ["user": "\(notice.recipient)", "reason": "\(error)"])
             }
         }
         return nil

@@ -22,22 +22,22 @@ package struct SlotMoveSettings: Sendable, Equatable {
     /// How fast a move may fill the log of the new group.
     package var bytesPerSecond = 32 << 20
     /// The time limit for one call of another group.
-    package var patience: Duration = .seconds(10)
+    package var timeout: Duration = .seconds(10)
     /// The time limit while no group owns the slots. After it the old group takes them back.
-    package var gapPatience: Duration = .seconds(3)
+    package var gapTimeout: Duration = .seconds(3)
     /// Once a piece has no more rows than this, the slots are released, and the last rows are sent
     /// while no group owns them.
     package var fewRows = 64
     /// After this many pieces since the end of the copy, the slots are released however many rows
     /// are left.
-    package var mostRoundsBehind = 64
+    package var maxRoundsBehind = 64
     /// The pause between two commands that erase rows.
     package var dropPause: Duration = .milliseconds(5)
 
     package init() {}
 
     /// The most bytes of rows in one command.
-    package var mostPieceBytes: Int { self.pieceBytes + CatalogLimits.importedRowBytes }
+    package var maxPieceBytes: Int { self.pieceBytes + CatalogLimits.importedRowBytes }
 }
 
 /// Counts the moves of slots.

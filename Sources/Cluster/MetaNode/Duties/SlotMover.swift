@@ -18,11 +18,11 @@ struct SlotMover: LeaderDuty {
     private var cluster: ClusterClient { self.lead.cluster }
 
     /// Why an attempt ended early.
-    private enum MoveFault: Error {
+    private enum MoveError: Error {
         /// The leadership has ended, or the node stops.
         case over
-        case store(StoreFault)
-        case cluster(ClusterFault)
+        case store(StoreError)
+        case cluster(ClusterError)
         /// Group 0 doesn't know the move any more.
         case noSuchMove
         /// A group refused a command.
@@ -34,11 +34,11 @@ struct SlotMover: LeaderDuty {
         case overrun
     }
 
-    func usualPause() -> Duration { self.settings.period }
+    func defaultPause() -> Duration { self.settings.period }
 
-    func step() async throws(StoreFault) -> Duration? {
+    func step() async throws(StoreError) -> Duration? {
         guard let move = await self.nextMove() else { return nil }
-        do throws(MoveFault) { try await self.carryOut(move) } catch {
+        do throws(MoveError) { try await self.carryOut(move) } catch {
             switch error {
             // This node's table may be older than the end of the move.
             case .over, .noSuchMove: return nil
@@ -61,7 +61,7 @@ struct SlotMover: LeaderDuty {
         return table.moves.first { $0.from == self.lead.group }
     }
 
-    private func carryOut(_ move: SlotMove) async throws(MoveFault) {
+    private func carryOut(_ move: SlotMove) async throws(MoveError) {
         var move = move
         if move.stage == .moving {
             if try await !self.hasAdopted(move) {
@@ -83,7 +83,7 @@ struct SlotMover: LeaderDuty {
 
     // MARK: Group 0
 
-    private func begin(_ move: SlotMove) async throws(MoveFault) -> SlotMove {
+    private func begin(_ move: SlotMove) async throws(MoveError) -> SlotMove {
         let begun = try await self.advance(move, .begin(after: move.attempt))
         self.lead.logger.info(
             "moving slots",
@@ -97,7 +97,7 @@ struct SlotMover: LeaderDuty {
 
     private func advance(
         _ move: SlotMove, _ step: AdvanceSlotMove.Step
-    ) async throws(MoveFault) -> SlotMove {
+    ) async throws(MoveError) -> SlotMove {
         let result = try await self.ask(AdvanceSlotMove(id: move.id, step: step), in: .system)
         if result == .noSuchSlotMove { throw .noSuchMove }
         guard case .slotMoves(let moves) = result, let advanced = moves.first else {
@@ -108,7 +108,7 @@ struct SlotMover: LeaderDuty {
 
     // MARK: An attempt
 
-    private func attempt(_ move: SlotMove) async throws(MoveFault) {
+    private func attempt(_ move: SlotMove) async throws(MoveError) {
         // The new group comes first. From now on it adopts no rows of an earlier attempt.
         var isClear = try await self.clear(move)
         try await self.retain(move)
@@ -126,13 +126,13 @@ struct SlotMover: LeaderDuty {
             if copy.hasPassedAll {
                 roundsBehind += 1
                 let areFew = rows.count <= self.settings.fewRows
-                if areFew || roundsBehind >= self.settings.mostRoundsBehind { break }
+                if areFew || roundsBehind >= self.settings.maxRoundsBehind { break }
             }
         }
         // The slots are released only if the new group has room. A full group refuses a piece
         // without rows too.
         try await self.importPiece(
-            [], of: move, &piece, isBehindRelease: false, patience: self.settings.patience)
+            [], of: move, &piece, isBehindRelease: false, timeout: self.settings.timeout)
         let floor = try await self.release(move)
         let given = self.lead.now
         var gapBytes = 0
@@ -143,7 +143,7 @@ struct SlotMover: LeaderDuty {
             gapBytes += Self.sizeBytes(of: rows)
             try await self.importPiece(
                 rows, of: move, &piece, isBehindRelease: true,
-                patience: self.settings.gapPatience)
+                timeout: self.settings.gapTimeout)
         }
         try await self.adopt(move, above: floor)
         self.lead.logger.info(
@@ -157,15 +157,15 @@ struct SlotMover: LeaderDuty {
     /// Collects the names of written rows first, and then reads from a view that contains them.
     private func read(
         _ copy: inout SlotCopy, _ state: GroupState, _ ticket: SlotWatch.Ticket
-    ) async throws(MoveFault) -> [ImportedRow] {
+    ) async throws(MoveError) -> [ImportedRow] {
         guard await self.lead.lasts else { throw .over }
         guard let written = state.watch.take(ticket) else { throw .overrun }
         let before = copy
         let limit = self.settings.pieceBytes
         let pieceRows: [ImportedRow]
-        do throws(StoreFault) {
+        do throws(StoreError) {
             let (after, rows) = try await self.lead.blocking {
-                () throws(StoreFault) -> (SlotCopy, [ImportedRow]) in
+                () throws(StoreError) -> (SlotCopy, [ImportedRow]) in
                 var copy = before
                 let rows = try copy.piece(
                     over: state.store.snapshot(), written: written, limitBytes: limit)
@@ -181,10 +181,10 @@ struct SlotMover: LeaderDuty {
     /// Pauses afterwards, so that both groups can serve their clients.
     private func copy(
         _ rows: [ImportedRow], of move: SlotMove, _ piece: inout UInt64
-    ) async throws(MoveFault) {
+    ) async throws(MoveError) {
         let began = self.lead.now
         try await self.importPiece(
-            rows, of: move, &piece, isBehindRelease: false, patience: self.settings.patience)
+            rows, of: move, &piece, isBehindRelease: false, timeout: self.settings.timeout)
         let share = Duration.nanoseconds(
             Int64(Self.sizeBytes(of: rows)) * 1_000_000_000 / Int64(self.settings.bytesPerSecond))
         let rest = share - (self.lead.now - began)
@@ -198,18 +198,18 @@ struct SlotMover: LeaderDuty {
 
     // MARK: The new group
 
-    private func hasAdopted(_ move: SlotMove) async throws(MoveFault) -> Bool {
-        do throws(ClusterFault) {
+    private func hasAdopted(_ move: SlotMove) async throws(MoveError) -> Bool {
+        do throws(ClusterError) {
             // All slots of a move are adopted by one command.
             let answer = try await self.cluster.query(
                 SlotQuery(of: move.slots.first), in: move.to, freshness: .linearizable,
-                deadline: self.lead.now + self.settings.patience)
+                deadline: self.lead.now + self.settings.timeout)
             if case .owned = answer.found { return true }
             return false
         } catch { throw .cluster(error) }
     }
 
-    private func clear(_ move: SlotMove) async throws(MoveFault) -> Bool {
+    private func clear(_ move: SlotMove) async throws(MoveError) -> Bool {
         let result = try await self.ask(
             ClearImport(slots: move.slots, epoch: move.adoption), in: move.to)
         guard case .rowsErased(let isDone) = result else { throw .refused("\(result)") }
@@ -218,40 +218,40 @@ struct SlotMover: LeaderDuty {
 
     private func importPiece(
         _ rows: [ImportedRow], of move: SlotMove, _ piece: inout UInt64, isBehindRelease: Bool,
-        patience: Duration
-    ) async throws(MoveFault) {
+        timeout: Duration
+    ) async throws(MoveError) {
         let command = ImportRows(
             slots: move.slots, epoch: move.adoption, piece: piece,
             isBehindRelease: isBehindRelease, rows: rows)
-        let result = try await self.ask(command, in: move.to, patience: patience)
+        let result = try await self.ask(command, in: move.to, timeout: timeout)
         guard result == .rowsImported(pieces: piece + 1) else { throw .refused("\(result)") }
         piece += 1
         self.lead.reports.slotMoves.rows.add(UInt64(rows.count))
     }
 
-    private func adopt(_ move: SlotMove, above floor: UInt64) async throws(MoveFault) {
+    private func adopt(_ move: SlotMove, above floor: UInt64) async throws(MoveError) {
         let result = try await self.ask(
             AdoptSlots(slots: move.slots, epoch: move.adoption, versionFloor: floor),
-            in: move.to, patience: self.settings.gapPatience)
+            in: move.to, timeout: self.settings.gapTimeout)
         guard result == .slotsAdopted(move.adoption) else { throw .refused("\(result)") }
     }
 
     // MARK: The old group
 
-    private func retain(_ move: SlotMove) async throws(MoveFault) {
+    private func retain(_ move: SlotMove) async throws(MoveError) {
         let result = try await self.decide(
             RetainSlots(slots: move.slots, epoch: move.attempt))
         guard result == .slotsRetained(move.attempt) else { throw .refused("\(result)") }
     }
 
-    private func release(_ move: SlotMove) async throws(MoveFault) -> UInt64 {
+    private func release(_ move: SlotMove) async throws(MoveError) -> UInt64 {
         let result = try await self.decide(
             ReleaseSlots(slots: move.slots, epoch: move.adoption))
         guard case .slotsReleased(_, let floor) = result else { throw .refused("\(result)") }
         return floor
     }
 
-    private func dropRows(_ move: SlotMove) async throws(MoveFault) {
+    private func dropRows(_ move: SlotMove) async throws(MoveError) {
         while true {
             let result = try await self.decide(
                 DropRows(slots: move.slots, epoch: move.adoption))
@@ -266,7 +266,7 @@ struct SlotMover: LeaderDuty {
     /// Proposes a command to the group that this node leads. Only its leader may propose it.
     private func decide<Asked: Command>(
         _ command: Asked
-    ) async throws(MoveFault) -> Asked.Outcome {
+    ) async throws(MoveError) -> Asked.Outcome {
         guard await self.lead.lasts else { throw .over }
         guard let result = await self.lead.propose([AnyCommand(command)])?.first else {
             throw .unanswered
@@ -277,12 +277,12 @@ struct SlotMover: LeaderDuty {
     }
 
     private func ask<Asked: Command>(
-        _ command: Asked, in group: GroupID, patience: Duration? = nil
-    ) async throws(MoveFault) -> Asked.Outcome {
+        _ command: Asked, in group: GroupID, timeout: Duration? = nil
+    ) async throws(MoveError) -> Asked.Outcome {
         guard await self.lead.lasts else { throw .over }
-        let deadline = self.lead.now + (patience ?? self.settings.patience)
+        let deadline = self.lead.now + (timeout ?? self.settings.timeout)
         let result: Result<Asked.Outcome, CommandRefusal>
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             result = try await self.cluster.propose(command, in: group, deadline: deadline)
         } catch { throw .cluster(error) }
         switch result {

@@ -9,7 +9,7 @@ import Synchronization
 /// reads the state. So a row that it does not see there is recorded for its next read.
 final class SlotWatch: Sendable {
     /// The most names that wait to be collected. They take some 32 MB.
-    private static let mostWritten = 262_144
+    private static let maxWritten = 262_144
 
     private struct Watched {
         let number: UInt64
@@ -57,7 +57,7 @@ final class SlotWatch: Sendable {
         self.state.withLock { state in
             guard let slots = state.watched?.slots else { return }
             state.watched?.written.append(contentsOf: batch.slotRows(of: slots))
-            if state.watched?.written.count ?? 0 > Self.mostWritten {
+            if state.watched?.written.count ?? 0 > Self.maxWritten {
                 state.watched?.isOverrun = true
                 state.watched?.written = []
             }

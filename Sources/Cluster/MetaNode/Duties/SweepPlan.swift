@@ -10,7 +10,7 @@ package struct SweepPage: Equatable, Sendable {
     package private(set) var abandoned: [UploadName] = []
     package private(set) var abandonedSince = Timestamp(milliseconds: 0)
     /// Manifests in parts that nothing refers to any more.
-    package private(set) var doomed: [DoomedManifest] = []
+    package private(set) var unreferenced: [UnreferencedManifest] = []
     /// Chunks to condemn.
     package private(set) var condemnable: [ChunkKey] = []
     /// Condemned chunks whose grace is over.
@@ -33,9 +33,9 @@ package enum SweepPlan {
             let abort = AbortUpload(upload: upload, untouchedSince: page.abandonedSince)
             steps.append(SweepStep(kind: .abortUpload, operation: AnyCommand(abort)))
         }
-        for doomed in page.doomed {
+        for unreferenced in page.unreferenced {
             steps.append(
-                SweepStep(kind: .releaseManifest, operation: AnyCommand(SweepManifest(doomed))))
+                SweepStep(kind: .releaseManifest, operation: AnyCommand(SweepManifest(unreferenced))))
         }
         if !page.condemnable.isEmpty {
             let condemn = CondemnChunks(chunks: page.condemnable)
@@ -82,7 +82,7 @@ package struct SweepQuestion: Sendable {
     package let clock: Timestamp
     package let grace: Duration
     /// How long an upload may wait for its next part.
-    package let uploadPatience: Duration
+    package let uploadTimeout: Duration
     /// The most chunks of each kind.
     package let limit: Int
     /// The most uploads, and the most manifests in parts. Each needs a command of its own.
@@ -91,12 +91,12 @@ package struct SweepQuestion: Sendable {
     package let removed: [NodeID]
 
     package init(
-        clock: Timestamp, grace: Duration, uploadPatience: Duration, limit: Int,
+        clock: Timestamp, grace: Duration, uploadTimeout: Duration, limit: Int,
         manifestLimit: Int, removed: [NodeID]
     ) {
         self.clock = clock
         self.grace = grace
-        self.uploadPatience = uploadPatience
+        self.uploadTimeout = uploadTimeout
         self.limit = limit
         self.manifestLimit = manifestLimit
         self.removed = removed
@@ -105,13 +105,13 @@ package struct SweepQuestion: Sendable {
 
 extension SweepPage {
     /// Reads the queues. Blocking.
-    package init(of view: CatalogView, _ question: SweepQuestion) throws(StoreFault) {
+    package init(of view: CatalogView, _ question: SweepQuestion) throws(StoreError) {
         let now = max(question.clock, try view.applied()?.time ?? question.clock)
-        self.abandonedSince = now + question.uploadPatience * -1
+        self.abandonedSince = now + question.uploadTimeout * -1
         self.abandoned = try view.abandonedUploads(
             untouchedSince: self.abandonedSince, limit: question.manifestLimit)
         // A reader that has begun reads the rows of later parts only when it reaches them.
-        self.doomed = try view.doomedManifests(
+        self.unreferenced = try view.unreferencedManifests(
             before: now + question.grace / -2, limit: question.manifestLimit)
         self.condemnable = try view.oldest(
             in: .unreferenced, through: now + question.grace / -2, limit: question.limit)

@@ -23,7 +23,7 @@ package struct SweepSettings: Sendable, Equatable {
     /// of a manifest in parts. At most `CatalogLimits.sweepPage`.
     package var manifestsPerLook = 8
     /// Log time without a new part after which an unfinished upload is aborted.
-    package var uploadPatience: Duration = .seconds(7 * 86_400)
+    package var uploadTimeout: Duration = .seconds(7 * 86_400)
     /// The time between two audits of the references, which read all of a group's manifests. It
     /// varies by a quarter.
     package var auditPeriod: Duration = .seconds(6 * 3_600)

@@ -23,22 +23,22 @@ struct Sweeper: LeaderDuty {
 
     private var settings: SweepSettings { self.lead.settings.sweep }
 
-    mutating func usualPause() -> Duration { self.periods.next(of: self.settings.period) }
+    mutating func defaultPause() -> Duration { self.periods.next(of: self.settings.period) }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
+    mutating func step() async throws(StoreError) -> Duration? {
         try await self.sweep() ? self.settings.busyPause : nil
     }
 
     /// Checks the queues once. Returns whether more waits.
-    private func sweep() async throws(StoreFault) -> Bool {
+    private func sweep() async throws(StoreError) -> Bool {
         guard let layout = self.lead.layout, let time = self.lead.time else { return false }
         let question = SweepQuestion(
             clock: time, grace: self.lead.deletionGrace,
-            uploadPatience: self.settings.uploadPatience,
+            uploadTimeout: self.settings.uploadTimeout,
             limit: self.settings.chunksPerCommand,
             manifestLimit: self.settings.manifestsPerLook,
             removed: self.lead.cluster.nodes.filter(\.isRemoved).map(\.id))
-        let page = try await self.lead.read { (view) throws(StoreFault) in
+        let page = try await self.lead.read { (view) throws(StoreError) in
             try SweepPage(of: view, question)
         }
         guard let page else { return false }
@@ -92,7 +92,7 @@ extension SweepPage {
     /// Whether more may wait than is in this page.
     fileprivate func isFull(_ question: SweepQuestion) -> Bool {
         // A manifest in parts needs many steps.
-        !self.doomed.isEmpty || self.abandoned.count >= question.manifestLimit
+        !self.unreferenced.isEmpty || self.abandoned.count >= question.manifestLimit
             || max(self.condemnable.count, self.deletable.count, self.forgettable.count)
                 >= question.limit
             || self.stranded.contains { $0.chunks.count >= question.limit }

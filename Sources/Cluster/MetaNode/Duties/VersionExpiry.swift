@@ -29,17 +29,17 @@ struct VersionExpiry: LeaderDuty {
         self.periods = SpreadPeriods(lead.environment)
     }
 
-    mutating func usualPause() -> Duration {
+    mutating func defaultPause() -> Duration {
         min(Self.pause, self.lead.settings.sweep.expiryPeriod)
     }
 
-    mutating func step() async throws(StoreFault) -> Duration? {
+    mutating func step() async throws(StoreError) -> Duration? {
         if !self.hasQueuedFormerBuckets {
             self.hasQueuedFormerBuckets = try await self.queueFormerBuckets()
         }
         guard let time = self.lead.time else { return nil }
-        let due = try await self.lead.read { (view) throws(StoreFault) in
-            try view.bucketsToExpire(by: time).map { (name) throws(StoreFault) in
+        let due = try await self.lead.read { (view) throws(StoreError) in
+            try view.bucketsToExpire(by: time).map { (name) throws(StoreError) in
                 (name, try view.bucket(name))
             }
         }
@@ -54,11 +54,11 @@ struct VersionExpiry: LeaderDuty {
     }
 
     /// False when the leadership has ended, or the node stops.
-    private func queueFormerBuckets() async throws(StoreFault) -> Bool {
+    private func queueFormerBuckets() async throws(StoreError) -> Bool {
         var last: BucketName?
         repeat {
             let list = ListBuckets(owner: nil, after: last, limit: Self.bucketsPerStep)
-            let found = try await self.lead.read { (view) throws(StoreFault) in
+            let found = try await self.lead.read { (view) throws(StoreError) in
                 let buckets = try view.buckets(list)
                 var former: [BucketName] = []
                 for bucket in buckets where bucket.versionLifetime != nil {
@@ -83,12 +83,12 @@ struct VersionExpiry: LeaderDuty {
     }
 
     /// False when the leadership has ended, or the node stops.
-    private func expireVersions(in bucket: Bucket) async throws(StoreFault) -> Bool {
+    private func expireVersions(in bucket: Bucket) async throws(StoreError) -> Bool {
         var last: ObjectKey?
         repeat {
             guard let time = self.lead.time else { return true }
             let place = last
-            let found = try await self.lead.read { (view) throws(StoreFault) in
+            let found = try await self.lead.read { (view) throws(StoreError) in
                 try view.keysToExpire(
                     in: bucket, after: place, at: time, limit: Self.keysPerStep)
             }

@@ -217,7 +217,7 @@ struct AppliedRun: Sendable {
     var through: LogIndex
     var batchBytes = 0
     var sessionHits = 0
-    var fault: StoreFault?
+    var error: StoreError?
 }
 
 extension GroupState {
@@ -232,7 +232,7 @@ extension GroupState {
         defer { self.feed.take(invalidated) }
         for entry in entries {
             invariant(entry.index == run.through.next, "entries are applied without a gap")
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 let result =
                     switch entry.kind {
                     case .noop, .command:
@@ -254,7 +254,7 @@ extension GroupState {
                         digest: ReplicaDigest(state: result.position.digest, log: entry.chain)))
                 invalidated.append((entry.index, result.invalidations))
             } catch {
-                run.fault = error
+                run.error = error
                 return run
             }
             run.through = entry.index

@@ -4,7 +4,7 @@ import Primitives
 
 extension GroupState {
     /// Answers from one view of the state. Blocking.
-    func answer(_ query: AnyQuery) throws(StoreFault) -> CatalogAnswer {
+    func answer(_ query: AnyQuery) throws(StoreError) -> CatalogAnswer {
         try CatalogView(self.store.snapshot()).answer(query)
     }
 
@@ -12,7 +12,7 @@ extension GroupState {
     func answerFromCache(_ query: AnyQuery) -> CatalogAnswer? {
         guard query.rules.mayAnswerFromMemory else { return nil }
         let reader = CachedReader(store: self.store)
-        do throws(StoreFault) {
+        do throws(StoreError) {
             let view = CatalogView(reader)
             let answer = try view.answer(query)
             if answer == .absent || answer == .noSuchBucket, let slot = query.slot {
@@ -36,7 +36,7 @@ final class CachedReader: OrderedReader, @unchecked Sendable {
 
     init(store: any OrderedStore) { self.store = store }
 
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         switch self.store.getIfCached(family, key) {
         case .found(let value): return value
         case .absent: return nil
@@ -52,7 +52,7 @@ final class CachedReader: OrderedReader, @unchecked Sendable {
     }
 
     private final class EmptyCursor: OrderedCursor {
-        func next() throws(StoreFault) -> KeyValue? { nil }
+        func next() throws(StoreError) -> KeyValue? { nil }
         func seek(_ key: [UInt8]) {}
     }
 }

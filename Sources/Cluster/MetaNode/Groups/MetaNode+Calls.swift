@@ -13,7 +13,7 @@ import Wire
 /// The calls that a meta node answers, for other nodes and for its own process.
 extension MetaNode {
     package nonisolated func answer(_ request: PeerRequest, from peer: NodeID) async -> PeerAnswer {
-        do throws(FormatFault) {
+        do throws(FormatError) {
             switch request.kind {
             case MetaCallKind.propose:
                 let proposal = try ProposeRequest(decoding: request.head)
@@ -82,7 +82,7 @@ extension MetaNode {
         guard kind == RaftEnvelope.messagesKind || kind == RaftEnvelope.heartbeatsKind else {
             return
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             let envelope = try RaftEnvelope(decoding: message)
             // A node may send only its own messages.
             guard envelope.items.allSatisfy({ $0.message.from == peer }) else { return }
@@ -149,14 +149,14 @@ extension MetaNode {
                 case .refused: answer
                 }
             return .response(PeerResponse(fitting: toSend.encoded))
-        case .failure(let fault):
+        case .failure(let error):
             return .refused(
-                code: MetaCallRefusal.state, message: "the state cannot be read: \(fault)")
+                code: MetaCallRefusal.state, message: "the state cannot be read: \(error)")
         }
     }
 
     /// Answers a query. The answer still has the secrets, wrapped by a master key.
-    nonisolated func query(_ request: QueryRequest) async -> Result<QueryAnswer, StoreFault> {
+    nonisolated func query(_ request: QueryRequest) async -> Result<QueryAnswer, StoreError> {
         guard let state = self.states[request.group] else {
             return .success(.refused(.noSuchGroup))
         }
@@ -184,15 +184,15 @@ extension MetaNode {
     /// added again also has a later state, which may have applied less.
     private nonisolated func answer(
         _ query: AnyQuery, from state: GroupState, reached: LogIndex
-    ) async -> Result<QueryAnswer, StoreFault> {
+    ) async -> Result<QueryAnswer, StoreError> {
         if let answer = state.answerFromCache(query) {
             self.counters.queriesFromCache.add()
             return .success(.answer(answer, applied: reached))
         }
         let lane: BlockingLane = query.rules.mayAnswerFromMemory ? .metadata : .scan
         let answer = await self.environment.blocking(lane) {
-            () -> Result<QueryAnswer, StoreFault> in
-            do throws(StoreFault) {
+            () -> Result<QueryAnswer, StoreError> in
+            do throws(StoreError) {
                 return .success(.answer(try state.answer(query), applied: reached))
             } catch { return .failure(error) }
         }

@@ -21,7 +21,7 @@ struct ReplicaChanges {
 extension MetaNode {
     /// Starts a replica of the group: the one on this node's disk, or an empty one. Does nothing
     /// when it runs already.
-    package func addGroup(_ group: GroupID) async throws(MetaFault) {
+    package func addGroup(_ group: GroupID) async throws(MetaError) {
         guard !self.isStopped, self.groups[group] == nil,
             self.replicaChanges.opening.insert(group).inserted
         else { return }
@@ -34,7 +34,7 @@ extension MetaNode {
         let (tables, settings, stores) = (self.tables, self.settings, self.stores)
         let files = self.environment.files
         let opened = try await self.environment.blocking(.metadata) {
-            () throws(MetaFault) -> OpenedMeta.Group in
+            () throws(MetaError) -> OpenedMeta.Group in
             try OpenedMeta.Group(group, tables, settings, stores, files)
         }
         guard !self.isStopped else { return }
@@ -143,9 +143,9 @@ extension MetaNode {
             "\(self.settings.directory)/\(GroupState.directory(of: state.group, state.generation))"
         for _ in 0..<Self.retirementAttempts {
             let outcome = await self.environment.blocking(.metadata) {
-                () -> Result<Bool, FileFault> in
+                () -> Result<Bool, FileError> in
                 guard state.store.closeIfUnused() else { return .success(false) }
-                do throws(FileFault) {
+                do throws(FileError) {
                     try self.environment.files.removeTree(path)
                     return .success(true)
                 } catch { return .failure(error) }
@@ -153,10 +153,10 @@ extension MetaNode {
             switch outcome {
             case .success(true): return
             case .success(false): break
-            case .failure(let fault):
+            case .failure(let failure):
                 return self.logger.warning(
                     "a former state stays until the next start",
-                    ["directory": path, "reason": "\(fault)"])
+                    ["directory": path, "reason": "\(failure)"])
             }
             do { try await self.loop.sleep(for: Self.retirementPause) } catch { return }
         }

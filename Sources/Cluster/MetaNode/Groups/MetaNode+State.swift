@@ -23,8 +23,8 @@ extension MetaNode {
             let run = await self.environment.blocking(.metadata) {
                 state.apply(entries, after: applied)
             }
-            if let fault = run.fault {
-                await self.end(.unwritten("the state of group \(group)", fault))
+            if let error = run.error {
+                await self.end(.unwritten("the state of group \(group)", error))
             }
             self.post(.applied(group, run))
         }
@@ -54,9 +54,9 @@ extension MetaNode {
             guard let driver = self.groups[group], !driver.isHalted, !driver.standing.isStateRefused
             else { continue }
             let state = driver.state
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 try await self.environment.blocking(
-                    .metadata, throwing: { () throws(StoreFault) in try state.store.flush() })
+                    .metadata, throwing: { () throws(StoreError) in try state.store.flush() })
             } catch {
                 self.logger.warning(
                     "state not flushed", ["group": "\(group)", "reason": "\(error)"])
@@ -89,8 +89,8 @@ extension MetaNode {
                 self.post(.flushed(group, truncate: anchor))
             case .failure(.store(.full)):
                 await self.postponeFlush(of: group, flushedBytes)
-            case .failure(.store(let fault)):
-                await self.end(.unwritten("the state of group \(group)", fault))
+            case .failure(.store(let error)):
+                await self.end(.unwritten("the state of group \(group)", error))
             case .failure(.damaged(let group, let reason)):
                 await self.end(
                     MetaEnding(
@@ -136,13 +136,13 @@ extension MetaNode {
         self.logQueue.reclaimableBytes = 0
         let store = self.tables.store
         self.loop.spawn {
-            let fault = await self.environment.blocking(.metadata) { () -> StoreFault? in
-                do throws(StoreFault) {
+            let failure = await self.environment.blocking(.metadata) { () -> StoreError? in
+                do throws(StoreError) {
                     try store.reclaim()
                     return nil
                 } catch { return error }
             }
-            if let fault { await self.end(.unwritten("the Raft log", fault)) }
+            if let failure { await self.end(.unwritten("the Raft log", failure)) }
             await self.reclaimed()
         }
     }

@@ -12,7 +12,7 @@ package struct RaftEnvelope: WireMessage {
     package static let heartbeatsKind: UInt16 = 0x0102
 
     /// The most messages in one envelope. A turn with more sends several envelopes.
-    package static let mostMessages = 4096
+    package static let maxMessages = 4096
 
     package struct Item: Equatable, Sendable {
         package let group: GroupID
@@ -59,7 +59,7 @@ package struct RaftEnvelope: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         guard let space = DiskSpace(rawValue: try reader.read()) else {
@@ -67,12 +67,12 @@ package struct RaftEnvelope: WireMessage {
         }
         self.space = space
         self.clock = try reader.readFlag("clock") ? try ClockStamp(from: &reader) : nil
-        self.claims = try reader.readArray(field: "claims", limit: Self.mostMessages) {
-            (reader: inout ByteReader) throws(FormatFault) in try StateClaim(from: &reader)
+        self.claims = try reader.readArray(field: "claims", limit: Self.maxMessages) {
+            (reader: inout ByteReader) throws(FormatError) in try StateClaim(from: &reader)
         }
         self.items = try reader.readArray(
-            field: "messages", limit: Self.mostMessages
-        ) { reader throws(FormatFault) in
+            field: "messages", limit: Self.maxMessages
+        ) { reader throws(FormatError) in
             let group = GroupID(try reader.read())
             let heldByAll = LogIndex(try reader.read())
             return Item(
@@ -119,7 +119,7 @@ package struct ClockStamp: WireMessage, Equatable {
         writer.write(UInt64(clamping: echo.heldFor.wholeNanoseconds))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.wall = Timestamp(milliseconds: Int64(bitPattern: try reader.read()))
         self.sent = Instant(nanoseconds: try reader.read())
         guard try reader.readFlag("echo") else {
@@ -133,7 +133,7 @@ package struct ClockStamp: WireMessage, Equatable {
 }
 
 extension ByteReader {
-    fileprivate mutating func readFlag(_ field: String) throws(FormatFault) -> Bool {
+    fileprivate mutating func readFlag(_ field: String) throws(FormatError) -> Bool {
         let byte: UInt8 = try self.read()
         guard byte <= 1 else { throw .invalid(field: field, offset: self.offset - 1) }
         return byte == 1
@@ -152,7 +152,7 @@ extension RaftEnvelope {
         for item in items {
             let size = item.message.sizeBytes
             if !current.isEmpty,
-                sizeBytes + size > Self.runBytes || current.count == Self.mostMessages
+                sizeBytes + size > Self.runBytes || current.count == Self.maxMessages
             {
                 runs.append(current)
                 current = []

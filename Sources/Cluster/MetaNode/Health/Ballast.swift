@@ -12,16 +12,16 @@ struct Ballast: Sendable {
     private var path: String { self.directory + "/ballast" }
 
     /// The free space on the file system.
-    func freeBytes() throws(FileFault) -> UInt64 { try self.files.space(self.directory).freeBytes }
+    func freeBytes() throws(FileError) -> UInt64 { try self.files.space(self.directory).freeBytes }
 
     /// Whether the whole file is there. Its size is set last.
-    func isWhole() throws(FileFault) -> Bool {
+    func isWhole() throws(FileError) -> Bool {
         try self.files.status(self.path)?.sizeBytes == self.bytes && self.bytes > 0
     }
 
     /// Makes the file, or leaves nothing.
-    func make() throws(FileFault) {
-        do throws(FileFault) {
+    func make() throws(FileError) {
+        do throws(FileError) {
             let file = try self.files.open(self.path, .openOrCreate)
             defer { file.close() }
             try file.preallocate(0..<self.bytes)
@@ -35,7 +35,7 @@ struct Ballast: Sendable {
     }
 
     /// Deletes the file. Does nothing when there is none.
-    func release() throws(FileFault) {
+    func release() throws(FileError) {
         guard try self.files.status(self.path) != nil else { return }
         try self.files.remove(self.path)
         try self.files.syncDirectory(self.directory)
@@ -45,7 +45,7 @@ struct Ballast: Sendable {
 extension DiskSpaceRule {
     /// The rule for a node that starts. Deletes the ballast of an earlier process or makes one,
     /// before anything is opened that needs room. Blocking.
-    init(_ settings: DiskSpaceSettings, _ ballast: Ballast) throws(FileFault) {
+    init(_ settings: DiskSpaceSettings, _ ballast: Ballast) throws(FileError) {
         let isWhole = try ballast.isWhole()
         // An incomplete file, or one of another size, would take space that the rule does not
         // count.
@@ -72,14 +72,14 @@ enum BallastOutcome: Equatable, Sendable {
     case released
     case made
     case didNotFit
-    case impossible(FileFault)
+    case impossible(FileError)
     /// The next measurement tries again.
-    case notReleased(FileFault)
+    case notReleased(FileError)
 }
 
 extension DiskSpaceRule.Action {
     func carriedOut(on ballast: Ballast) -> BallastOutcome {
-        do throws(FileFault) {
+        do throws(FileError) {
             switch self {
             case .makeBallast:
                 try ballast.make()

@@ -119,7 +119,7 @@ package struct DiskSpaceSettings: Equatable, Sendable {
 
     /// How much space chunks must leave free. Otherwise a disk full of chunks would stop the
     /// metadata as well.
-    package var leastReserveBytes: UInt64 {
+    package var minReserveBytes: UInt64 {
         self.ballastBytes + self.markBytes + self.markBytes / 4
     }
 }

@@ -55,7 +55,7 @@ final class DiskWatch {
         let (environment, ballast) = (self.environment, self.ballast)
         meta.spawn { meta in
             let free = await environment.blocking(.metadata) { () -> UInt64? in
-                do throws(FileFault) { return try ballast.freeBytes() } catch { return nil }
+                do throws(FileError) { return try ballast.freeBytes() } catch { return nil }
             }
             meta.disk.measured(free, on: meta)
         }
@@ -85,12 +85,12 @@ final class DiskWatch {
         case .released: self.counters.ballastsReleased.add()
         case .made: self.counters.ballastsMade.add()
         case .didNotFit: break
-        case .impossible(let fault):
+        case .impossible(let error):
             self.logger.warning(
                 "no ballast can be made; deletes may fail when the disk is full",
-                ["reason": "\(fault)"])
-        case .notReleased(let fault):
-            self.logger.warning("the ballast cannot be given back", ["reason": "\(fault)"])
+                ["reason": "\(error)"])
+        case .notReleased(let error):
+            self.logger.warning("the ballast cannot be given back", ["reason": "\(error)"])
         }
         self.changed(from: before, on: meta)
         self.isMeasuring = false
@@ -154,7 +154,7 @@ final class DiskWatch {
     /// room.
     private static func grows(_ proposal: MetaNode.Proposal, in state: GroupState?) -> Bool {
         proposal.commands.contains { bytes in
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 let operation = try CatalogCommand(decoding: bytes).operation
                 guard let delete = operation.command as? DeleteObject else {
                     return operation.grows

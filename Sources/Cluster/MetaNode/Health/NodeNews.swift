@@ -23,14 +23,14 @@ final class NodeNews: Sendable {
         self.hearings.withLock { Set($0.filter { $0.value >= time }.keys) }
     }
 
-    /// The nodes without a message for as long as `patience`. For a node that has never sent one,
+    /// The nodes without a message for as long as `timeout`. For a node that has never sent one,
     /// the time counts from when this node began to listen.
     func silent(
-        among nodes: [NodeID], for patience: Duration, at now: Instant,
+        among nodes: [NodeID], for timeout: Duration, at now: Instant,
         listeningSince since: Instant
     ) -> Set<NodeID> {
         self.hearings.withLock { hearings in
-            Set(nodes.filter { now - max(hearings[$0] ?? since, since) >= patience })
+            Set(nodes.filter { now - max(hearings[$0] ?? since, since) >= timeout })
         }
     }
 

@@ -36,7 +36,7 @@ package struct StateClaim: WireMessage, Equatable {
         writer.write(self.digest.log)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.group = GroupID(try reader.read())
         self.applied = LogIndex(try reader.read())
         self.digest = ReplicaDigest(state: try reader.read(), log: try reader.read())

@@ -33,7 +33,7 @@ struct LogSurvey: Sendable {
     let row: Row
     /// The last entry that the state has applied. Zero for a state that cannot be read.
     let applied: LogIndex
-    let stateFault: String?
+    let stateError: String?
     /// The run from the beginning of the log.
     var first: Run
     /// The run from the last applied entry, if `first` does not reach it. Nil unless that entry is
@@ -47,7 +47,7 @@ struct LogSurvey: Sendable {
     var finding: ReplicaFinding {
         switch self.row {
         case .absent(let hasEntries):
-            return hasEntries || self.applied > .zero || self.stateFault != nil
+            return hasEntries || self.applied > .zero || self.stateError != nil
                 ? .rowMissing : .new
         case .unreadable(let reason):
             return .rowUnreadable(reason)
@@ -61,9 +61,9 @@ struct LogSurvey: Sendable {
         if self.hasEntriesBeyondEnd || self.first.end.index == end.index && self.first.end != end {
             return .rowOlderThanLog(end: end.position)
         }
-        if let fault = self.stateFault {
+        if let error = self.stateError {
             let isLogComplete = self.first.end == end && standing.truncated == .zero
-            return .stateUnreadable(fault, isLogComplete: isLogComplete)
+            return .stateUnreadable(error, isLogComplete: isLogComplete)
         }
         if self.applied > end.index {
             return .rowOlderThanState(end: end.position, applied: self.applied)
@@ -95,16 +95,16 @@ extension RaftLogTables {
     /// - Throws: faults that are no sign of damage: a device that does not answer, or a store that
     ///   is closed.
     func survey(
-        _ group: GroupID, applied: LogIndex, stateFault: String?
-    ) throws(StoreFault) -> LogSurvey {
+        _ group: GroupID, applied: LogIndex, stateError: String?
+    ) throws(StoreError) -> LogSurvey {
         let row = try self.row(of: group)
         guard case .read(let standing) = row else {
             return LogSurvey(
-                row: row, applied: applied, stateFault: stateFault, first: .init(from: .zero))
+                row: row, applied: applied, stateError: stateError, first: .init(from: .zero))
         }
-        let applied = stateFault == nil ? applied : .zero
+        let applied = stateError == nil ? applied : .zero
         var survey = LogSurvey(
-            row: row, applied: applied, stateFault: stateFault,
+            row: row, applied: applied, stateError: stateError,
             first: .init(from: standing.truncated))
         survey.hasEntriesBeyondEnd = try self.hasEntries(of: group, behind: standing.last.index)
         let isFirstCorrupt = try self.read(
@@ -118,22 +118,22 @@ extension RaftLogTables {
         return survey
     }
 
-    private func row(of group: GroupID) throws(StoreFault) -> LogSurvey.Row {
-        do throws(Fault) {
+    private func row(of group: GroupID) throws(StoreError) -> LogSurvey.Row {
+        do throws(Failure) {
             if let standing = try self.standing(of: group) { return .read(standing) }
         } catch {
             switch error {
             case .damaged(_, let reason), .store(.corrupt(let reason)): return .unreadable(reason)
-            case .store(let fault): throw fault
+            case .store(let failure): throw failure
             }
         }
         return .absent(hasEntries: try self.hasEntries(of: group, behind: .zero))
     }
 
-    private func hasEntries(of group: GroupID, behind index: LogIndex) throws(StoreFault) -> Bool {
+    private func hasEntries(of group: GroupID, behind index: LogIndex) throws(StoreError) -> Bool {
         let range = KeyRange(
             start: Self.key(group, index.next), end: KeyRange(prefix: Self.key(group)).end)
-        do throws(StoreFault) {
+        do throws(StoreError) {
             return try self.store.scan(Self.log, range).next() != nil
         } catch {
             // Rows that cannot be read prove nothing.
@@ -146,7 +146,7 @@ extension RaftLogTables {
     /// the store was the reason to end.
     private func read(
         _ run: inout LogSurvey.Run, of group: GroupID, through last: LogAnchor, applied: LogIndex
-    ) throws(StoreFault) -> Bool {
+    ) throws(StoreError) -> Bool {
         guard run.end.index < last.index else { return false }
         let cursor = self.store.scan(
             Self.log,
@@ -156,7 +156,7 @@ extension RaftLogTables {
         while run.end.index < last.index {
             let index = run.end.index.next
             func end(_ cause: LogBreak.Cause) { run.broken = LogBreak(index: index, cause: cause) }
-            do throws(Fault) {
+            do throws(Failure) {
                 guard let entry = try self.next(cursor, group), entry.index == index else {
                     end(.missing)
                     return false
@@ -177,7 +177,7 @@ extension RaftLogTables {
                 case .store(.corrupt(let reason)):
                     end(.unreadable(reason))
                     return true
-                case .store(let fault): throw fault
+                case .store(let failure): throw failure
                 }
             }
         }
@@ -187,14 +187,14 @@ extension RaftLogTables {
     /// The run that begins with the last applied entry. Nil when nothing proves that entry.
     private func run(
         fromApplied applied: LogIndex, of group: GroupID, through last: LogAnchor
-    ) throws(StoreFault) -> (LogSurvey.Run?, isStoreCorrupt: Bool) {
+    ) throws(StoreError) -> (LogSurvey.Run?, isStoreCorrupt: Bool) {
         if applied == last.index { return (LogSurvey.Run(from: last), false) }
         let anchor: LogAnchor?
-        do throws(Fault) { anchor = try self.anchor(of: applied, in: group) } catch {
+        do throws(Failure) { anchor = try self.anchor(of: applied, in: group) } catch {
             switch error {
             case .damaged: return (nil, false)
             case .store(.corrupt): return (nil, true)
-            case .store(let fault): throw fault
+            case .store(let failure): throw failure
             }
         }
         guard let anchor else { return (nil, false) }

@@ -48,13 +48,13 @@ extension MetaNode {
         self.loop.spawn {
             defer { for change in changed { change.resume(returning: true) } }
             guard !synced.isEmpty else { return self.post(.written(finished)) }
-            let fault = await self.environment.blocking(.log) { () -> StoreFault? in
-                do throws(StoreFault) {
+            let failure = await self.environment.blocking(.log) { () -> StoreError? in
+                do throws(StoreError) {
                     try store.write(synced, .synced)
                     return nil
                 } catch { return error }
             }
-            if let fault { await self.end(.unwritten("the Raft log", fault)) }
+            if let failure { await self.end(.unwritten("the Raft log", failure)) }
             self.post(.written(finished))
         }
     }
@@ -64,18 +64,18 @@ extension MetaNode {
         let group = driver.group
         driver.loadsUnderWay += 1
         self.loop.spawn {
-            do throws(RaftLogTables.Fault) {
+            do throws(RaftLogTables.Failure) {
                 let entries = try await self.environment.blocking(.metadata) {
-                    () throws(RaftLogTables.Fault) in try tables.load(request, of: group)
+                    () throws(RaftLogTables.Failure) in try tables.load(request, of: group)
                 }
                 self.post(.loaded(group, entries))
             } catch {
                 switch error {
                 case .damaged(let group, let reason):
                     await self.stop(for: .damaged("group \(group): \(reason)"))
-                case .store(let fault):
+                case .store(let failure):
                     self.logger.warning(
-                        "the log cannot be read", ["group": "\(group)", "reason": "\(fault)"])
+                        "the log cannot be read", ["group": "\(group)", "reason": "\(failure)"])
                     let failed = LoadedEntries(
                         peer: request.peer, from: request.from, outcome: .failed)
                     self.post(.loaded(group, failed))

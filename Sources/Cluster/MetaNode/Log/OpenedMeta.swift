@@ -38,8 +38,8 @@ extension OpenedMeta.Group {
     init(
         _ group: GroupID, _ tables: RaftLogTables, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaFault) {
-        let row = try MetaFault.of { () throws(RaftLogTables.Fault) in
+    ) throws(MetaError) {
+        let row = try MetaError.of { () throws(RaftLogTables.Failure) in
             try tables.standing(of: group)
         }
         let generation = row?.stateGeneration ?? 0
@@ -50,9 +50,9 @@ extension OpenedMeta.Group {
         }
         let found = try FoundState(group, generation, settings, stores, files)
         let restored: RaftLogTables.Restored
-        do throws(StoreFault) {
+        do throws(StoreError) {
             restored = try tables.restore(
-                group, applied: found.applied, stateFault: found.fault)
+                group, applied: found.applied, stateError: found.error)
         } catch { throw .store("group \(group): \(error)") }
         guard restored.finding.verdict != .dead else {
             throw .damaged("group \(group): \(restored.finding)")
@@ -62,7 +62,7 @@ extension OpenedMeta.Group {
             // row names the directory.
             try FoundState.clear(group, restored.standing.stateGeneration, settings, files)
         }
-        do throws(StoreFault) {
+        do throws(StoreError) {
             if !restored.repairs.isEmpty { try tables.store.write(restored.repairs, .synced) }
         } catch { throw .store("group \(group): \(error)") }
         var standing = restored.standing
@@ -70,10 +70,10 @@ extension OpenedMeta.Group {
         standing.isRemoved = false
         let (state, applied) = try found.going(
             on: group, standing.stateGeneration, settings, stores, files)
-        let members = try MetaFault.of { () throws(RaftLogTables.Fault) in
+        let members = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.configuration() ?? settings.firstConfiguration
         }
-        let digest = try MetaFault.of { () throws(RaftLogTables.Fault) in
+        let digest = try MetaError.of { () throws(RaftLogTables.Failure) in
             try state.durablePosition()?.digest ?? 0
         }
         self.init(
@@ -90,31 +90,31 @@ private struct FoundState {
     /// The last entry that the state holds durably. Zero when that cannot be read.
     let applied: LogIndex
     /// Why the state cannot be read. Nil when it can.
-    let fault: String?
+    let error: String?
 
     init(
         _ group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         let state: GroupState
-        do throws(MetaFault) {
+        do throws(MetaError) {
             state = try GroupState(opening: group, generation, settings, stores, files)
         } catch {
             switch error {
             case .damaged(let reason):
-                (self.state, self.applied, self.fault) = (nil, .zero, reason)
+                (self.state, self.applied, self.error) = (nil, .zero, reason)
                 return
             case .store: throw error
             }
         }
-        do throws(RaftLogTables.Fault) {
+        do throws(RaftLogTables.Failure) {
             let applied = try state.durablyApplied()
-            (self.state, self.applied, self.fault) = (state, applied, nil)
+            (self.state, self.applied, self.error) = (state, applied, nil)
         } catch {
             switch error {
             case .damaged(_, let reason), .store(.corrupt(let reason)):
-                (self.state, self.applied, self.fault) = (state, .zero, reason)
-            case .store(let fault): throw .store("group \(group): \(fault)")
+                (self.state, self.applied, self.error) = (state, .zero, reason)
+            case .store(let failure): throw .store("group \(group): \(failure)")
             }
         }
     }
@@ -125,18 +125,18 @@ private struct FoundState {
     func going(
         on group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaFault) -> (GroupState, LogIndex) {
+    ) throws(MetaError) -> (GroupState, LogIndex) {
         if let state = self.state, state.generation == generation { return (state, self.applied) }
         self.state?.store.close()
-        if self.fault != nil { try Self.setAside(group, before: generation, settings, files) }
+        if self.error != nil { try Self.setAside(group, before: generation, settings, files) }
         return (try GroupState(opening: group, generation, settings, stores, files), .zero)
     }
 
     static func clear(
         _ group: GroupID, _ generation: UInt64, _ settings: MetaSettings, _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         let path = "\(settings.directory)/\(GroupState.directory(of: group, generation))"
-        do throws(FileFault) {
+        do throws(FileError) {
             guard try files.status(path) != nil else { return }
             try files.removeTree(path)
             try files.syncDirectory(settings.directory + "/state")
@@ -146,10 +146,10 @@ private struct FoundState {
     private static func setAside(
         _ group: GroupID, before generation: UInt64, _ settings: MetaSettings,
         _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         let name = GroupState.name(of: group, generation - 1)
         let aside = settings.directory + "/damaged"
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.makeDirectoryDurably(aside)
             try files.removeTree("\(aside)/\(name)")
             try files.rename("\(settings.directory)/state/\(name)", to: "\(aside)/\(name)")
@@ -164,7 +164,7 @@ extension GroupState {
     init(
         opening group: GroupID, _ generation: UInt64, _ settings: MetaSettings,
         _ stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         let store = try OpenedMeta.open(
             "\(settings.directory)/\(Self.directory(of: group, generation))", Self.options,
             stores, files)
@@ -178,17 +178,17 @@ extension GroupState {
 }
 
 /// Why the meta role cannot start.
-package enum MetaFault: Error, Equatable, Sendable {
+package enum MetaError: Error, Equatable, Sendable {
     /// The log or the state differs from what the disk had confirmed.
     case damaged(String)
     case store(String)
 
     fileprivate static func of<Value>(
-        _ body: () throws(RaftLogTables.Fault) -> Value
-    ) throws(MetaFault) -> Value {
-        do throws(RaftLogTables.Fault) { return try body() } catch {
+        _ body: () throws(RaftLogTables.Failure) -> Value
+    ) throws(MetaError) -> Value {
+        do throws(RaftLogTables.Failure) { return try body() } catch {
             switch error {
-            case .store(let fault): throw .store("\(fault)")
+            case .store(let failure): throw .store("\(failure)")
             case .damaged(let group, let reason): throw .damaged("group \(group): \(reason)")
             }
         }
@@ -199,10 +199,10 @@ extension OpenedMeta {
     /// Opens `raft/` and `state/<group>-<generation>/`, and verifies every log. Blocking.
     init(
         _ settings: MetaSettings, stores: any StoreFactory, _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         self.ballast = Ballast(
             files: files, directory: settings.directory, bytes: settings.disk.ballastBytes)
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.makeDirectoryDurably(settings.directory)
             // This comes first, because opening the stores needs room.
             self.disk = try DiskSpaceRule(settings.disk, self.ballast)
@@ -214,8 +214,8 @@ extension OpenedMeta {
         // memory. After a failed sync the disk may never get it, because the pages count as clean
         // (Rebello et al., ATC '20). RocksDB writes the content of its log into tables and syncs
         // them as new files. This flush makes sure of the rest.
-        do throws(StoreFault) { try tables.store.flush() } catch { throw .store("raft: \(error)") }
-        let standings = try MetaFault.of { () throws(RaftLogTables.Fault) in
+        do throws(StoreError) { try tables.store.flush() } catch { throw .store("raft: \(error)") }
+        let standings = try MetaError.of { () throws(RaftLogTables.Failure) in
             try tables.standings()
         }
         // Replicas that were added while the node ran have rows, and removed ones keep theirs. A
@@ -224,7 +224,7 @@ extension OpenedMeta {
         let first = settings.firstConfiguration == .unknown ? [] : settings.groups
         let groups = try Set(first).union(standings.keys)
             .filter { standings[$0]?.isRemoved != true }.sorted()
-            .map { group throws(MetaFault) in
+            .map { group throws(MetaError) in
                 try Group(group, tables, settings, stores, files)
             }
         if groups.contains(where: \.isStoreCorrupt) {
@@ -241,10 +241,10 @@ extension OpenedMeta {
     /// continues with the files for the next generation.
     private static func removeRemains(
         besides states: [GroupState], _ settings: MetaSettings, _ files: any FileSystem
-    ) throws(MetaFault) {
+    ) throws(MetaError) {
         let named = Set(states.map { GroupState.name(of: $0.group, $0.generation) })
         let coming = Set(states.map { GroupState.name(of: $0.group, $0.generation + 1) })
-        do throws(FileFault) {
+        do throws(FileError) {
             try files.removeTree("\(settings.directory)/\(SnapshotDirectories.outgoing)")
             for (name, kept) in [("state", named), (SnapshotDirectories.incoming, coming)] {
                 let directory = "\(settings.directory)/\(name)"
@@ -269,12 +269,12 @@ extension OpenedMeta {
     static func open(
         _ directory: String, _ options: StoreOptions, _ stores: any StoreFactory,
         _ files: any FileSystem
-    ) throws(MetaFault) -> any OrderedStore {
+    ) throws(MetaError) -> any OrderedStore {
         // After a power cut a store would lose even synced data if its directory were gone.
-        do throws(FileFault) { try files.makeDirectoryDurably(directory) } catch {
+        do throws(FileError) { try files.makeDirectoryDurably(directory) } catch {
             throw .store("\(error)")
         }
-        do throws(StoreFault) { return try stores.open(directory, options) } catch {
+        do throws(StoreError) { return try stores.open(directory, options) } catch {
             switch error {
             case .corrupt(let reason): throw .damaged("\(directory): \(reason)")
             case .device(let reason), .full(let reason), .misuse(let reason):
@@ -287,30 +287,30 @@ extension OpenedMeta {
 
 extension GroupState {
     /// The configuration at the applied index. Nil while it is the first one. Blocking.
-    func configuration() throws(RaftLogTables.Fault) -> Configuration? {
+    func configuration() throws(RaftLogTables.Failure) -> Configuration? {
         let row: [UInt8]?
-        do throws(StoreFault) { row = try CatalogView(self.store).configuration() } catch {
+        do throws(StoreError) { row = try CatalogView(self.store).configuration() } catch {
             throw .store(error)
         }
         guard let row else { return nil }
-        do throws(FormatFault) { return try Configuration(decoding: row) } catch {
+        do throws(FormatError) { return try Configuration(decoding: row) } catch {
             throw .damaged(group: self.group, "the configuration cannot be read: \(error)")
         }
     }
 
     /// The last entry that the state holds durably. Blocking.
-    func durablyApplied() throws(RaftLogTables.Fault) -> LogIndex {
+    func durablyApplied() throws(RaftLogTables.Failure) -> LogIndex {
         try self.durablePosition()?.index ?? .zero
     }
 
     /// The applied position that the state holds durably. Blocking.
-    func durablePosition() throws(RaftLogTables.Fault) -> AppliedPosition? {
+    func durablePosition() throws(RaftLogTables.Failure) -> AppliedPosition? {
         let row: [UInt8]?
-        do throws(StoreFault) {
+        do throws(StoreError) {
             row = try self.store.getDurable(CatalogFamilies.rows, CatalogKeys.applied)
         } catch { throw .store(error) }
         guard let row else { return nil }
-        do throws(FormatFault) { return try AppliedPosition(decoding: row) } catch {
+        do throws(FormatError) { return try AppliedPosition(decoding: row) } catch {
             throw .damaged(group: self.group, "the applied position cannot be read: \(error)")
         }
     }
@@ -323,9 +323,9 @@ extension GroupState {
     ///   further, by entries that the pool has just applied, and the replica still needs those.
     func makeDurable(
         applied: LogIndex, _ bounds: TruncationBounds, _ tables: RaftLogTables
-    ) -> Result<LogAnchor?, RaftLogTables.Fault> {
-        do throws(RaftLogTables.Fault) {
-            do throws(StoreFault) { try self.store.flush() } catch { throw .store(error) }
+    ) -> Result<LogAnchor?, RaftLogTables.Failure> {
+        do throws(RaftLogTables.Failure) {
+            do throws(StoreError) { try self.store.flush() } catch { throw .store(error) }
             let durable = try self.durablyApplied()
             let last = bounds.lastNeedless(durable: min(durable, applied))
             guard last > .zero else { return .success(nil) }

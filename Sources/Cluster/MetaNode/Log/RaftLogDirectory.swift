@@ -25,8 +25,8 @@ struct RaftLogDirectory {
     private var newPath: String { self.directory + "/raft.new" }
 
     /// Opens the store without verifying its content. Blocking.
-    func open() throws(MetaFault) -> RaftLogTables {
-        do throws(FileFault) {
+    func open() throws(MetaError) -> RaftLogTables {
+        do throws(FileError) {
             if try self.files.status(self.newPath) != nil {
                 if try self.files.status(self.path) == nil {
                     try self.takeName()
@@ -44,15 +44,15 @@ struct RaftLogDirectory {
     func moveWhatIsGood(
         of groups: [OpenedMeta.Group], _ standings: [GroupID: RaftLogTables.Standing],
         from tables: RaftLogTables
-    ) throws(MetaFault) -> (RaftLogTables, [OpenedMeta.Group]) {
-        do throws(FileFault) { try self.files.removeTree(self.newPath) } catch {
+    ) throws(MetaError) -> (RaftLogTables, [OpenedMeta.Group]) {
+        do throws(FileError) { try self.files.removeTree(self.newPath) } catch {
             throw .store("\(error)")
         }
         let new = RaftLogTables(
             store: try OpenedMeta.open(
                 self.newPath, RaftLogTables.options, self.stores, self.files))
         var moved: [OpenedMeta.Group] = []
-        do throws(StoreFault) {
+        do throws(StoreError) {
             for group in groups { moved.append(try new.move(group)) }
             var batch = WriteBatch()
             for (group, standing) in standings.sorted(by: { $0.key < $1.key })
@@ -61,7 +61,7 @@ struct RaftLogDirectory {
         } catch { throw .store("\(self.newPath): \(error)") }
         new.store.close()
         tables.store.close()
-        do throws(FileFault) {
+        do throws(FileError) {
             let aside = self.directory + "/damaged"
             try self.files.makeDirectoryDurably(aside)
             try self.files.removeTree(aside + "/raft")
@@ -72,7 +72,7 @@ struct RaftLogDirectory {
         return (try self.open(), moved)
     }
 
-    private func takeName() throws(FileFault) {
+    private func takeName() throws(FileError) {
         try self.files.rename(self.newPath, to: self.path)
         try self.files.syncDirectory(self.directory)
     }
@@ -83,7 +83,7 @@ extension RaftLogTables {
     private static let movedBytes = 1 << 20
 
     /// Writes a group's row and its entries after the last applied one, synced. Blocking.
-    fileprivate func move(_ group: OpenedMeta.Group) throws(StoreFault) -> OpenedMeta.Group {
+    fileprivate func move(_ group: OpenedMeta.Group) throws(StoreError) -> OpenedMeta.Group {
         let log = RestoredLog(
             truncated: group.log.before, before: group.log.before, entries: group.log.entries)
         var standing = group.standing

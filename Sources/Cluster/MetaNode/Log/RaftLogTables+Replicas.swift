@@ -6,20 +6,20 @@ import Wire
 /// The rows of replicas that are added, restarted after a snapshot, or removed.
 extension RaftLogTables {
     /// Each group's row, also those of removed replicas. Blocking.
-    package func standings() throws(Fault) -> [GroupID: Standing] {
+    package func standings() throws(Failure) -> [GroupID: Standing] {
         let cursor = self.store.scan(Self.hard, .all)
         var standings: [GroupID: Standing] = [:]
         while true {
             let pair: KeyValue?
-            do throws(StoreFault) { pair = try cursor.next() } catch { throw .store(error) }
+            do throws(StoreError) { pair = try cursor.next() } catch { throw .store(error) }
             guard let pair else { return standings }
             let group: GroupID
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 var key = ByteReader(pair.key)
                 group = GroupID(try key.readBigEndian())
                 try key.finish()
             } catch { throw .damaged(group: .system, "a group's row has no name: \(error)") }
-            do throws(FormatFault) { standings[group] = try Self.standing(from: pair.value) } catch
+            do throws(FormatError) { standings[group] = try Self.standing(from: pair.value) } catch
             {
                 throw .damaged(group: group, "term and vote cannot be read: \(error)")
             }

@@ -25,12 +25,12 @@ extension RaftLogTables {
     /// - Parameters:
     ///   - applied: the last entry that the state holds durably. Entries up to it are verified but
     ///     not returned.
-    ///   - stateFault: why the state cannot be read. Nil when it can.
+    ///   - stateError: why the state cannot be read. Nil when it can.
     /// - Throws: faults that are no sign of damage.
     package func restore(
-        _ group: GroupID, applied: LogIndex, stateFault: String? = nil
-    ) throws(StoreFault) -> Restored {
-        let survey = try self.survey(group, applied: applied, stateFault: stateFault)
+        _ group: GroupID, applied: LogIndex, stateError: String? = nil
+    ) throws(StoreError) -> Restored {
+        let survey = try self.survey(group, applied: applied, stateError: stateError)
         let finding = survey.finding
         guard case .read(let standing) = survey.row else {
             return Restored(

@@ -49,8 +49,8 @@ package struct RaftLogTables: Sendable {
             isRemoved: false)
     }
 
-    package enum Fault: Error, Equatable {
-        case store(StoreFault)
+    package enum Failure: Error, Equatable {
+        case store(StoreError)
         /// A row differs from what was written. The text says how.
         case damaged(group: GroupID, String)
     }
@@ -123,7 +123,7 @@ package struct RaftLogTables: Sendable {
     /// - Throws: `.damaged` when entries that were never truncated are missing or unreadable.
     package func load(
         _ request: LoadRequest, of group: GroupID
-    ) throws(Fault) -> LoadedEntries {
+    ) throws(Failure) -> LoadedEntries {
         invariant(request.from <= request.through, "a load asks for one entry at least")
         func answer(_ outcome: LoadedEntries.Outcome) -> LoadedEntries {
             LoadedEntries(peer: request.peer, from: request.from, outcome: outcome)
@@ -157,24 +157,24 @@ package struct RaftLogTables: Sendable {
     }
 
     /// The anchor of a stored entry. Blocking.
-    package func anchor(of index: LogIndex, in group: GroupID) throws(Fault) -> LogAnchor? {
+    package func anchor(of index: LogIndex, in group: GroupID) throws(Failure) -> LogAnchor? {
         let value: [UInt8]?
-        do throws(StoreFault) {
+        do throws(StoreError) {
             value = try self.store.get(Self.log, Self.key(group, index))
         } catch { throw .store(error) }
         guard let value else { return nil }
-        do throws(FormatFault) { return try Self.entry(at: index, from: value).anchor } catch {
+        do throws(FormatError) { return try Self.entry(at: index, from: value).anchor } catch {
             throw .damaged(group: group, "entry \(index) cannot be read: \(error)")
         }
     }
 
     func next(
         _ cursor: any OrderedCursor, _ group: GroupID
-    ) throws(Fault) -> Entry? {
+    ) throws(Failure) -> Entry? {
         let pair: KeyValue?
-        do throws(StoreFault) { pair = try cursor.next() } catch { throw .store(error) }
+        do throws(StoreError) { pair = try cursor.next() } catch { throw .store(error) }
         guard let pair else { return nil }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             var key = ByteReader(pair.key)
             _ = try key.readRaw(4)
             let index = LogIndex(try key.readBigEndian())
@@ -187,7 +187,7 @@ package struct RaftLogTables: Sendable {
 
     private static func entry(
         at index: LogIndex, from value: [UInt8]
-    ) throws(FormatFault) -> Entry {
+    ) throws(FormatError) -> Entry {
         var reader = ByteReader(value)
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
@@ -197,33 +197,33 @@ package struct RaftLogTables: Sendable {
     }
 
     /// The group's row. Nil when it has none. Blocking.
-    package func standing(of group: GroupID) throws(Fault) -> Standing? {
+    package func standing(of group: GroupID) throws(Failure) -> Standing? {
         try self.standing(of: group, in: self.store)
     }
 
     private func standing(
         of group: GroupID, in reader: any OrderedReader
-    ) throws(Fault) -> Standing? {
+    ) throws(Failure) -> Standing? {
         let value: [UInt8]?
-        do throws(StoreFault) { value = try reader.get(Self.hard, Self.key(group)) } catch {
+        do throws(StoreError) { value = try reader.get(Self.hard, Self.key(group)) } catch {
             throw .store(error)
         }
         guard let value else { return nil }
-        do throws(FormatFault) { return try Self.standing(from: value) } catch {
+        do throws(FormatError) { return try Self.standing(from: value) } catch {
             throw .damaged(group: group, "term and vote cannot be read: \(error)")
         }
     }
 
-    static func standing(from value: [UInt8]) throws(FormatFault) -> Standing {
+    static func standing(from value: [UInt8]) throws(FormatError) -> Standing {
         var reader = ByteReader(value)
         let version: UInt8 = try reader.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         let term = Term(try reader.read())
-        let vote = try reader.readOptional { reader throws(FormatFault) in
+        let vote = try reader.readOptional { reader throws(FormatError) in
             NodeID(try reader.read())
         }
         let commit = LogIndex(try reader.read())
-        let remembered = try reader.readOptional { reader throws(FormatFault) in
+        let remembered = try reader.readOptional { reader throws(FormatError) in
             try reader.readLogPosition()
         }
         let truncated = try reader.readLogAnchor()
@@ -270,11 +270,11 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    fileprivate mutating func readLogPosition() throws(FormatFault) -> LogPosition {
+    fileprivate mutating func readLogPosition() throws(FormatError) -> LogPosition {
         LogPosition(term: Term(try self.read()), index: LogIndex(try self.read()))
     }
 
-    fileprivate mutating func readLogAnchor() throws(FormatFault) -> LogAnchor {
+    fileprivate mutating func readLogAnchor() throws(FormatError) -> LogAnchor {
         LogAnchor(position: try self.readLogPosition(), chain: try self.read())
     }
 }

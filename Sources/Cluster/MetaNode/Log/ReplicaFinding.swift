@@ -31,7 +31,7 @@ import Primitives
 /// write, on the very device that is in doubt. A witness that is not synced survives the end of a
 /// process, when the log is whole in any case, but not a power cut. So the other nodes are the
 /// witness: a leader counts on the entries that this replica has acknowledged, and its first
-/// heartbeat names them (`ReplicaFault.entriesLost`). Until then the lost entries have one copy
+/// heartbeat names them (`ReplicaError.entriesLost`). Until then the lost entries have one copy
 /// fewer than was acknowledged, and this replica may vote for a candidate that lacks them. A leader
 /// of a later term is no witness: it only sends the entries again.
 package enum ReplicaFinding: Equatable, Sendable {

@@ -43,7 +43,7 @@ package struct MasterKeyKeeper: Sendable {
         guard let whole = MasterKeyRing(kept + ring.keys) else {
             return self.logger.error(
                 "too many master keys: drop those that are retired",
-                ["limit": "\(MasterKeyRing.mostKeys)"])
+                ["limit": "\(MasterKeyRing.maxKeys)"])
         }
         if self.secrets.isNews(kept.map(\.id), of: .goneFromFile) {
             self.logger.error(

@@ -94,10 +94,10 @@ struct MasterKeyRotation: Sendable {
     private func holds(_ node: NodeID, _ key: MasterKeyID) async -> Bool {
         if node == self.meta.node { return self.secrets.masterKeys[key] != nil }
         let request = PeerRequest(kind: MetaCallKind.heldMasterKeys, head: [])
-        do throws(CallFault) {
+        do throws(CallError) {
             let response = try await self.meta.peers.call(
                 node, request, lane: .control, deadline: self.environment.now + Self.askTimeout)
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 return try HeldMasterKeys(decoding: response.head).ids.contains(key)
             } catch { return false }
         } catch { return false }
@@ -116,9 +116,9 @@ struct MasterKeyRotation: Sendable {
         repeat {
             let from = start
             let page: CatalogView.SecretPage
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 page = try await self.environment.blocking(.disk) {
-                    () throws(StoreFault) -> CatalogView.SecretPage in
+                    () throws(StoreError) -> CatalogView.SecretPage in
                     try CatalogView(state.store.snapshot()).secrets(
                         notUnder: wrapping, from: from, rows: Self.rowsPerPage)
                 }
@@ -143,7 +143,7 @@ struct MasterKeyRotation: Sendable {
     private func rewrapped(
         _ secret: StoredSecret, under wrapping: MasterKeyID
     ) -> RewrappedSecret? {
-        do throws(UnwrapFault) {
+        do throws(UnwrapError) {
             return try self.secrets.rewrap(
                 secret, under: wrapping, randomness: self.environment.randomBytes)
         } catch {
@@ -192,11 +192,11 @@ struct MasterKeyRotation: Sendable {
             group: group, freshness: .linearizable, query: AnyQuery(MasterKeysQuery())
         ).encoded
         for node in self.meta.metaNodes where node != self.meta.node {
-            do throws(CallFault) {
+            do throws(CallError) {
                 let response = try await self.meta.peers.call(
                     node, PeerRequest(kind: MetaCallKind.query, head: head), lane: .control,
                     deadline: self.environment.now + Self.askTimeout)
-                do throws(FormatFault) {
+                do throws(FormatError) {
                     let answer = try QueryAnswer(decoding: response.fittedMessage)
                     if case .answer(let found, _) = answer,
                         let keys = found.found(by: MasterKeysQuery.self)

@@ -16,8 +16,8 @@ package final class MetaSecrets: Sendable {
         package static func bucket(_ name: BucketName) -> String { "key of bucket \(name)" }
         package static func linkKey(_ id: String) -> String { "private key of link key \(id)" }
 
-        package static func secondFactor(of person: PersonName) -> String {
-            "second factor of \(person)"
+        package static func twoFactor(of user: UserName) -> String {
+            "second factor of \(user)"
         }
 
         static func of(_ place: SecretPlace) -> String {
@@ -25,7 +25,7 @@ package final class MetaSecrets: Sendable {
             case .bucket(let name): Self.bucket(name)
             case .accessKey(let id), .firstAccessKey(let id): Self.accessKey(id)
             case .linkKey(let id): Self.linkKey(id)
-            case .secondFactor(let person): Self.secondFactor(of: person)
+            case .twoFactor(let user): Self.twoFactor(of: user)
             }
         }
     }
@@ -57,7 +57,7 @@ package final class MetaSecrets: Sendable {
 
     func replace(_ ring: MasterKeyRing) { self.ring.withLock { $0 = ring } }
 
-    func signingKey(of key: AccessKey, scope: SigV4Scope) throws(UnwrapFault) -> SigV4SigningKey {
+    func signingKey(of key: AccessKey, scope: SigV4Scope) throws(UnwrapError) -> SigV4SigningKey {
         let secret = try self.masterKeys.unwrap(
             key.wrappedSecret, context: Context.accessKey(key.id))
         return SigV4SigningKey(
@@ -68,7 +68,7 @@ package final class MetaSecrets: Sendable {
     /// Whether a signature of version 2 is that of the key's secret.
     func holds(
         _ signature: [UInt8], over text: [UInt8], by key: AccessKey
-    ) throws(UnwrapFault) -> Bool {
+    ) throws(UnwrapError) -> Bool {
         let secret = try self.masterKeys.unwrap(
             key.wrappedSecret, context: Context.accessKey(key.id))
         return ConstantTime.equal(HMACSHA1.authenticate(text, key: secret), signature)
@@ -76,18 +76,18 @@ package final class MetaSecrets: Sendable {
 
     /// What a code proves; nil for a wrong one.
     func proof(
-        _ code: String, of person: PersonName, by factor: SecondFactor, at time: Timestamp
-    ) throws(UnwrapFault) -> SecondFactorProof? {
+        _ code: String, of user: UserName, by factor: TwoFactor, at time: Timestamp
+    ) throws(UnwrapError) -> TwoFactorProof? {
         let secret = try self.masterKeys.unwrap(
-            factor.wrappedSecret, context: Context.secondFactor(of: person))
-        if let step = TimeBasedCode(secret: secret).step(of: code, at: time) {
+            factor.wrappedSecret, context: Context.twoFactor(of: user))
+        if let step = TOTP(secret: secret).step(of: code, at: time) {
             return .code(step: step)
         }
         let hash = SessionToken(sha256: SHA256.hash(Array(code.lowercased().utf8)))
         return hash.flatMap { factor.recoveryCodes.contains($0) ? .recoveryCode($0) : nil }
     }
 
-    func key(of bucket: Bucket) throws(UnwrapFault) -> [UInt8] {
+    func key(of bucket: Bucket) throws(UnwrapError) -> [UInt8] {
         try self.masterKeys.unwrap(bucket.wrappedKey, context: Context.bucket(bucket.name))
     }
 
@@ -95,7 +95,7 @@ package final class MetaSecrets: Sendable {
     ///   wraps.
     func makeBucketKey(
         for name: BucketName, under wrapping: MasterKeyID?, randomness: (Int) -> [UInt8]
-    ) throws(UnwrapFault) -> WrappedKey {
+    ) throws(UnwrapError) -> WrappedKey {
         WrappedKey(
             bytes: try self.wrap(
                 randomness(SymmetricKey.sizeBytes), context: Context.bucket(name),
@@ -105,7 +105,7 @@ package final class MetaSecrets: Sendable {
     /// - Parameter wrapping: as for `makeBucketKey`.
     func make(
         _ credential: NewCredential, under wrapping: MasterKeyID?, randomness: (Int) -> [UInt8]
-    ) throws(UnwrapFault) -> MadeCredential {
+    ) throws(UnwrapError) -> MadeCredential {
         let (secret, told, context): ([UInt8], [UInt8], String)
         switch credential {
         case .accessKey(let id):
@@ -117,8 +117,8 @@ package final class MetaSecrets: Sendable {
                 brokenInvariant("a link key's seed has \(Ed25519PrivateKey.seedSizeBytes) bytes")
             }
             (told, context) = (privateKey.publicKeyBytes, Context.linkKey(id))
-        case .secondFactor(let person, let known):
-            (secret, told, context) = (known, [], Context.secondFactor(of: person))
+        case .twoFactor(let user, let known):
+            (secret, told, context) = (known, [], Context.twoFactor(of: user))
         }
         return MadeCredential(
             wrapped: try self.wrap(
@@ -132,7 +132,7 @@ package final class MetaSecrets: Sendable {
     private func wrap(
         _ secret: [UInt8], context: String, under wrapping: MasterKeyID?,
         randomness: (Int) -> [UInt8]
-    ) throws(UnwrapFault) -> [UInt8] {
+    ) throws(UnwrapError) -> [UInt8] {
         let ring = self.masterKeys
         let id = wrapping ?? ring.ids[0]
         guard let master = ring[id] else { throw .keyMissing(id) }
@@ -140,7 +140,7 @@ package final class MetaSecrets: Sendable {
             secret, context: context, nonce: randomness(MasterKey.nonceSizeBytes))
     }
 
-    func sign(_ policy: LinkPolicy, with key: LinkKey) throws(UnwrapFault) -> SignLinkAnswer {
+    func sign(_ policy: LinkPolicy, with key: LinkKey) throws(UnwrapError) -> SignLinkAnswer {
         let seed = try self.masterKeys.unwrap(
             key.wrappedPrivateKey, context: Context.linkKey(key.id))
         guard let number = UInt32(key.id), let privateKey = Ed25519PrivateKey(seed: seed) else {
@@ -155,7 +155,7 @@ package final class MetaSecrets: Sendable {
     /// The same secret under another key.
     func rewrap(
         _ secret: StoredSecret, under wrapping: MasterKeyID, randomness: (Int) -> [UInt8]
-    ) throws(UnwrapFault) -> RewrappedSecret {
+    ) throws(UnwrapError) -> RewrappedSecret {
         let ring = self.masterKeys
         let context = Context.of(secret.place)
         let plain = try ring.unwrap(secret.envelope, context: context)

@@ -8,16 +8,16 @@ import Primitives
 import Wire
 
 /// Why a call that needs a secret is not answered here.
-private enum SecretFault: Error {
-    case state(StoreFault)
-    case unwrap(UnwrapFault)
+private enum SecretError: Error {
+    case state(StoreError)
+    case unwrap(UnwrapError)
 
     /// The node that asked tries another one.
     var refusal: PeerAnswer {
         switch self {
-        case .state(let fault):
+        case .state(let error):
             .refused(
-                code: MetaCallRefusal.state, message: "the state cannot be read: \(fault)")
+                code: MetaCallRefusal.state, message: "the state cannot be read: \(error)")
         case .unwrap(.keyMissing(let id)):
             .refused(
                 code: MetaCallRefusal.masterKeyMissing,
@@ -37,8 +37,8 @@ struct SecretCalls: Sendable {
     private var secrets: MetaSecrets { self.meta.secrets }
     private var environment: any Environment { self.meta.environment }
 
-    func answer(_ request: PeerRequest) async throws(FormatFault) -> PeerAnswer {
-        let outcome: Result<any WireMessage, SecretFault>
+    func answer(_ request: PeerRequest) async throws(FormatError) -> PeerAnswer {
+        let outcome: Result<any WireMessage, SecretError>
         switch request.kind {
         case MetaCallKind.signingKey:
             outcome = await self.signingKey(try SigningKeyRequest(decoding: request.head))
@@ -61,15 +61,15 @@ struct SecretCalls: Sendable {
         }
         switch outcome {
         case .success(let message): return .response(PeerResponse(head: message.encoded))
-        case .failure(let fault): return fault.refusal
+        case .failure(let error): return error.refusal
         }
     }
 
     private func signingKey(
         _ request: SigningKeyRequest
-    ) async -> Result<any WireMessage, SecretFault> {
+    ) async -> Result<any WireMessage, SecretError> {
         await self.read(request.group, AccessKeyQuery(request.accessKey)) {
-            outcome throws(UnwrapFault) in
+            outcome throws(UnwrapError) in
             switch outcome {
             case .answer(.slotNotOwned, _): return SigningKeyAnswer.slotNotOwned
             case .answer(let answer, _):
@@ -86,9 +86,9 @@ struct SecretCalls: Sendable {
 
     private func sigV2Proof(
         _ request: SigV2ProofRequest
-    ) async -> Result<any WireMessage, SecretFault> {
+    ) async -> Result<any WireMessage, SecretError> {
         await self.read(request.group, AccessKeyQuery(request.accessKey)) {
-            outcome throws(UnwrapFault) in
+            outcome throws(UnwrapError) in
             switch outcome {
             case .answer(.slotNotOwned, _): return SigV2ProofAnswer.slotNotOwned
             case .answer(let answer, _):
@@ -104,8 +104,8 @@ struct SecretCalls: Sendable {
 
     private func bucketKey(
         _ request: BucketKeyRequest
-    ) async -> Result<any WireMessage, SecretFault> {
-        await self.read(request.group, BucketQuery(request.bucket)) { outcome throws(UnwrapFault) in
+    ) async -> Result<any WireMessage, SecretError> {
+        await self.read(request.group, BucketQuery(request.bucket)) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(.slotNotOwned, _): return BucketKeyAnswer.slotNotOwned
             case .answer(let answer, _):
@@ -123,8 +123,8 @@ struct SecretCalls: Sendable {
     /// leader cannot use a former key.
     private func makeBucketKey(
         _ request: MakeBucketKeyRequest
-    ) async -> Result<any WireMessage, SecretFault> {
-        await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapFault) in
+    ) async -> Result<any WireMessage, SecretError> {
+        await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
                 MakeBucketKeyAnswer.made(
@@ -138,8 +138,8 @@ struct SecretCalls: Sendable {
 
     private func makeCredential(
         _ request: MakeCredentialRequest
-    ) async -> Result<any WireMessage, SecretFault> {
-        await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapFault) in
+    ) async -> Result<any WireMessage, SecretError> {
+        await self.read(.system, MasterKeysQuery()) { outcome throws(UnwrapError) in
             switch outcome {
             case .answer(let answer, _):
                 MakeCredentialAnswer.made(
@@ -154,10 +154,10 @@ struct SecretCalls: Sendable {
     /// Signs with the newest link key that this replica has, so any meta node can answer.
     private func signLink(
         _ request: SignLinkRequest
-    ) async -> Result<any WireMessage, SecretFault> {
+    ) async -> Result<any WireMessage, SecretError> {
         let query = QueryRequest(
             group: .system, freshness: .local, query: AnyQuery(LinkKeysQuery()))
-        return await self.read(query) { outcome throws(UnwrapFault) in
+        return await self.read(query) { outcome throws(UnwrapError) in
             guard case .answer(let answer, _) = outcome,
                 let keys = answer.found(by: LinkKeysQuery.self),
                 let newest = keys.filter({ $0.algorithm == .ed25519 })
@@ -169,22 +169,22 @@ struct SecretCalls: Sendable {
 
     private func read(
         _ group: GroupID, _ query: some Query,
-        _ answer: (QueryAnswer) throws(UnwrapFault) -> any WireMessage
-    ) async -> Result<any WireMessage, SecretFault> {
+        _ answer: (QueryAnswer) throws(UnwrapError) -> any WireMessage
+    ) async -> Result<any WireMessage, SecretError> {
         await self.read(
             QueryRequest(group: group, freshness: .linearizable, query: AnyQuery(query)), answer)
     }
 
     private func read(
         _ request: QueryRequest,
-        _ answer: (QueryAnswer) throws(UnwrapFault) -> any WireMessage
-    ) async -> Result<any WireMessage, SecretFault> {
+        _ answer: (QueryAnswer) throws(UnwrapError) -> any WireMessage
+    ) async -> Result<any WireMessage, SecretError> {
         switch await self.meta.query(request) {
         case .success(let outcome):
-            do throws(UnwrapFault) { return .success(try answer(outcome)) } catch {
+            do throws(UnwrapError) { return .success(try answer(outcome)) } catch {
                 return .failure(.unwrap(error))
             }
-        case .failure(let fault): return .failure(.state(fault))
+        case .failure(let failure): return .failure(.state(failure))
         }
     }
 }

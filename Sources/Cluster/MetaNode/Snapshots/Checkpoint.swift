@@ -16,34 +16,34 @@ struct Checkpoint: Sendable {
     let directory: String
 
     /// Copies the state. Returns the entry that the copy ends with.
-    func make() throws(SnapshotFault) -> LogAnchor {
+    func make() throws(SnapshotError) -> LogAnchor {
         let anchor: LogAnchor?
-        do throws(RaftLogTables.Fault) {
+        do throws(RaftLogTables.Failure) {
             anchor =
                 self.applied == self.truncated.index
                 ? self.truncated
                 : try self.tables.anchor(of: self.applied, in: self.state.group)
         } catch { throw .log(error) }
         guard let anchor else { throw .noAnchor(self.applied) }
-        do throws(FileFault) {
+        do throws(FileError) {
             let parent = self.directory.lastByteIndex(of: "/").map { self.directory[..<$0] }
             try self.files.makeDirectoryDurably(String(parent ?? "."))
         } catch { throw .file(error) }
-        do throws(StoreFault) { try self.state.store.checkpoint(into: self.directory) } catch {
+        do throws(StoreError) { try self.state.store.checkpoint(into: self.directory) } catch {
             throw .store(error)
         }
         return anchor
     }
 
-    func names() throws(SnapshotFault) -> [String] {
-        do throws(FileFault) { return try self.files.list(self.directory) } catch {
+    func names() throws(SnapshotError) -> [String] {
+        do throws(FileError) { return try self.files.list(self.directory) } catch {
             throw .file(error)
         }
     }
 
     /// Reads the whole file.
-    func file(_ name: String) throws(SnapshotFault) -> SnapshotManifest.File {
-        do throws(FileFault) {
+    func file(_ name: String) throws(SnapshotError) -> SnapshotManifest.File {
+        do throws(FileError) {
             let (size, checksum) = try self.files.checksum(of: "\(self.directory)/\(name)")
             return SnapshotManifest.File(name: name, sizeBytes: size, checksum: checksum)
         } catch { throw .file(error) }
@@ -51,15 +51,15 @@ struct Checkpoint: Sendable {
 }
 
 /// Why a state could not be copied or fetched.
-enum SnapshotFault: Error, Equatable, Sendable {
-    case store(StoreFault)
-    case file(FileFault)
-    case log(RaftLogTables.Fault)
+enum SnapshotError: Error, Equatable, Sendable {
+    case store(StoreError)
+    case file(FileError)
+    case log(RaftLogTables.Failure)
     /// The state's last entry is not in the log.
     case noAnchor(LogIndex)
     /// The node that holds the copy refused, or could not be reached for too long.
-    case call(CallFault)
-    case malformed(FormatFault)
+    case call(CallError)
+    case malformed(FormatError)
     /// The manifest describes another state than the one that was offered.
     case otherState
     /// A file still has the wrong checksum after it was fetched again.
@@ -74,16 +74,16 @@ enum SnapshotFault: Error, Equatable, Sendable {
 
 extension FileSystem {
     /// The size of a file and the CRC-32C of all its bytes. Blocking.
-    func checksum(of path: String) throws(FileFault) -> (sizeBytes: UInt64, checksum: UInt32) {
+    func checksum(of path: String) throws(FileError) -> (sizeBytes: UInt64, checksum: UInt32) {
         let file = try self.open(path, .read)
         defer { file.close() }
         var checksum: UInt32 = 0
         var offset: UInt64 = 0
         while true {
-            let bytes = try file.read(SnapshotFormat.mostPieceBytes, at: offset)
+            let bytes = try file.read(SnapshotFormat.maxPieceBytes, at: offset)
             checksum = CRC32C.of(bytes, after: checksum)
             offset += UInt64(bytes.count)
-            if bytes.count < SnapshotFormat.mostPieceBytes { return (offset, checksum) }
+            if bytes.count < SnapshotFormat.maxPieceBytes { return (offset, checksum) }
         }
     }
 }

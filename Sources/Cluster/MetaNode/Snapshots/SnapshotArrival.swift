@@ -19,15 +19,15 @@ struct SnapshotArrival: Sendable {
     }
 
     /// Returns the state, the position at which it ends, and the group's members there. Blocking.
-    func open() throws(SnapshotFault) -> (GroupState, AppliedPosition, Configuration) {
+    func open() throws(SnapshotError) -> (GroupState, AppliedPosition, Configuration) {
         try self.moveToPlace()
         let state: GroupState
-        do throws(MetaFault) {
+        do throws(MetaError) {
             state = try GroupState(
                 opening: self.group, self.generation, self.settings, self.stores, self.files)
         } catch { throw .store(.corrupt("\(error)")) }
         let applied: AppliedPosition?
-        do throws(RaftLogTables.Fault) { applied = try state.durablePosition() } catch {
+        do throws(RaftLogTables.Failure) { applied = try state.durablePosition() } catch {
             throw .log(error)
         }
         guard let applied,
@@ -36,7 +36,7 @@ struct SnapshotArrival: Sendable {
             state.store.close()
             throw .otherState
         }
-        do throws(RaftLogTables.Fault) {
+        do throws(RaftLogTables.Failure) {
             return (state, applied, try state.configuration() ?? self.settings.firstConfiguration)
         } catch {
             state.store.close()
@@ -44,10 +44,10 @@ struct SnapshotArrival: Sendable {
         }
     }
 
-    private func moveToPlace() throws(SnapshotFault) {
+    private func moveToPlace() throws(SnapshotError) {
         let name = GroupState.name(of: self.group, self.generation)
         let incoming = "\(self.settings.directory)/\(SnapshotDirectories.incoming)"
-        do throws(FileFault) {
+        do throws(FileError) {
             // An earlier attempt of this process may have left a state here.
             try self.files.removeTree(self.place)
             try self.files.rename("\(incoming)/\(name)", to: self.place)

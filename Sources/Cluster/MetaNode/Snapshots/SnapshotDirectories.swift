@@ -31,15 +31,15 @@ struct SnapshotDirectories: Sendable {
     /// Removes a copy that is not needed any more, or that failed.
     func discard(_ directory: String) async {
         let files = self.environment.files
-        let fault = await self.environment.blocking(.disk) { () -> FileFault? in
-            do throws(FileFault) {
+        let failure = await self.environment.blocking(.disk) { () -> FileError? in
+            do throws(FileError) {
                 try files.removeTree(directory)
                 return nil
             } catch { return error }
         }
-        guard let fault else { return }
+        guard let failure else { return }
         self.logger.warning(
             "files of a snapshot stay until the next start",
-            ["directory": directory, "reason": "\(fault)"])
+            ["directory": directory, "reason": "\(failure)"])
     }
 }

@@ -22,14 +22,14 @@ struct SnapshotFetch: Sendable {
     let settings: SnapshotSettings
     let counters: SnapshotCounters
     /// Why the fetch must end: the node stops, or a newer state is offered. Nil to continue.
-    let mayGoOn: @Sendable () async -> SnapshotFault?
+    let mayGoOn: @Sendable () async -> SnapshotError?
 
     /// When the next piece may be requested, so that the rate is kept.
     private var nextPiece: Instant
 
     init(
         _ group: GroupID, _ offered: OfferedSnapshot, into directory: String, _ meta: MetaNode,
-        mayGoOn: @escaping @Sendable () async -> SnapshotFault?
+        mayGoOn: @escaping @Sendable () async -> SnapshotError?
     ) {
         self.group = group
         self.offered = offered
@@ -44,22 +44,22 @@ struct SnapshotFetch: Sendable {
     }
 
     /// Returns when every file is complete, durable and verified by its checksum.
-    mutating func run() async throws(SnapshotFault) -> SnapshotManifest {
+    mutating func run() async throws(SnapshotError) -> SnapshotManifest {
         let manifest = try await self.manifest()
         try await self.prepare(for: manifest)
         for position in manifest.files.indices { try await self.fetch(position, of: manifest) }
         let directory = self.directory
-        try await self.onDisk { (files) throws(FileFault) in try files.syncDirectory(directory) }
+        try await self.onDisk { (files) throws(FileError) in try files.syncDirectory(directory) }
         return manifest
     }
 
-    private func manifest() async throws(SnapshotFault) -> SnapshotManifest {
+    private func manifest() async throws(SnapshotError) -> SnapshotManifest {
         let request = SnapshotManifestRequest(
             group: self.group, snapshot: self.offered.offer.snapshot)
         let response = try await self.call(
             PeerRequest(kind: SnapshotFormat.manifestKind, head: request.encoded))
         let manifest: SnapshotManifest
-        do throws(FormatFault) {
+        do throws(FormatError) {
             manifest = try SnapshotManifest(decoding: response.fittedMessage)
         } catch { throw .malformed(error) }
         guard manifest.anchor == self.offered.offer.anchor else { throw .otherState }
@@ -67,11 +67,11 @@ struct SnapshotFetch: Sendable {
     }
 
     /// Makes the directory, and removes files from it that do not belong to this state.
-    private func prepare(for manifest: SnapshotManifest) async throws(SnapshotFault) {
+    private func prepare(for manifest: SnapshotManifest) async throws(SnapshotError) {
         let directory = self.directory
         let sizes = Dictionary(
             uniqueKeysWithValues: manifest.files.map { ($0.name, $0.sizeBytes) })
-        try await self.onDisk { (files) throws(FileFault) in
+        try await self.onDisk { (files) throws(FileError) in
             try files.makeDirectoryDurably(directory)
             for name in try files.list(directory) {
                 let path = "\(directory)/\(name)"
@@ -89,19 +89,19 @@ struct SnapshotFetch: Sendable {
 
     private mutating func fetch(
         _ position: Int, of manifest: SnapshotManifest
-    ) async throws(SnapshotFault) {
+    ) async throws(SnapshotError) {
         let file = manifest.files[position]
         let path = "\(self.directory)/\(file.name)"
         for _ in 0..<SnapshotLimits.fileAttempts {
             var (size, checksum) = try await self.onDisk {
-                (files) throws(FileFault) -> (UInt64, UInt32) in
+                (files) throws(FileError) -> (UInt64, UInt32) in
                 try files.status(path) == nil ? (0, 0) : try files.checksum(of: path)
             }
             self.counters.bytesResumed.add(size)
             while size < file.sizeBytes {
                 let bytes = try await self.piece(position, at: size, of: file)
                 let offset = size
-                try await self.onDisk { (files) throws(FileFault) in
+                try await self.onDisk { (files) throws(FileError) in
                     let file = try files.open(path, .openOrCreate)
                     defer { file.close() }
                     try file.write(bytes, at: offset)
@@ -110,7 +110,7 @@ struct SnapshotFetch: Sendable {
                 size += UInt64(bytes.count)
             }
             let isWhole = size == file.sizeBytes && checksum == file.checksum
-            try await self.onDisk { (files) throws(FileFault) in
+            try await self.onDisk { (files) throws(FileError) in
                 guard isWhole else { return try files.remove(path) }
                 let file = try files.open(path, .openOrCreate)
                 defer { file.close() }
@@ -123,7 +123,7 @@ struct SnapshotFetch: Sendable {
 
     private mutating func piece(
         _ position: Int, at offset: UInt64, of file: SnapshotManifest.File
-    ) async throws(SnapshotFault) -> [UInt8] {
+    ) async throws(SnapshotError) -> [UInt8] {
         let count = min(UInt64(self.settings.pieceBytes), file.sizeBytes - offset)
         try await self.keepRate(Int(count))
         let request = SnapshotPieceRequest(
@@ -132,7 +132,7 @@ struct SnapshotFetch: Sendable {
         let response = try await self.call(
             PeerRequest(kind: SnapshotFormat.pieceKind, head: request.encoded))
         let bytes = response.body.count == 1 ? response.body[0] : Array(response.body.joined())
-        do throws(FormatFault) {
+        do throws(FormatError) {
             var head = ByteReader(response.head)
             let recorded: UInt32 = try head.read()
             let computed = CRC32C.of(bytes)
@@ -148,7 +148,7 @@ struct SnapshotFetch: Sendable {
 
     /// Waits so that the rate is not exceeded. Time that was spent elsewhere does not allow a
     /// burst.
-    private mutating func keepRate(_ count: Int) async throws(SnapshotFault) {
+    private mutating func keepRate(_ count: Int) async throws(SnapshotError) {
         let now = self.environment.now
         if self.nextPiece > now {
             do { try await self.loop.sleep(for: self.nextPiece - now) } catch { throw .stopped }
@@ -160,11 +160,11 @@ struct SnapshotFetch: Sendable {
     // MARK: Calls and files
 
     /// Calls the other node, and retries for a bounded time while it cannot be reached.
-    private func call(_ request: PeerRequest) async throws(SnapshotFault) -> PeerResponse {
+    private func call(_ request: PeerRequest) async throws(SnapshotError) -> PeerResponse {
         var attempt = 1
         while true {
             if let reason = await self.mayGoOn() { throw reason }
-            do throws(CallFault) {
+            do throws(CallError) {
                 return try await self.peers.call(
                     self.offered.from, request, lane: .bulk,
                     deadline: self.environment.now + SnapshotLimits.callTimeout)
@@ -184,11 +184,11 @@ struct SnapshotFetch: Sendable {
     }
 
     private func onDisk<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(FileFault) -> Value
-    ) async throws(SnapshotFault) -> Value {
+        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
+    ) async throws(SnapshotError) -> Value {
         let files = self.environment.files
-        do throws(FileFault) {
-            return try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
                 try work(files)
             }
         } catch { throw .file(error) }

@@ -14,8 +14,8 @@ package enum SnapshotFormat {
     /// an offer, or by none while a copy is being made.
     package static let wantedKind: UInt16 = 0x0132
 
-    package static let mostPieceBytes = 1 << 20
-    package static let mostFiles = 65_536
+    package static let maxPieceBytes = 1 << 20
+    package static let maxFiles = 65_536
     package static let longestNameBytes = 255
 
     /// Why a node refuses such a call. Raw values never change.
@@ -46,7 +46,7 @@ package struct SnapshotManifestRequest: WireMessage, Equatable {
         writer.write(self.snapshot.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.snapshot = SnapshotID(try reader.read())
@@ -70,7 +70,7 @@ package struct SnapshotWantedRequest: WireMessage, Equatable {
         writer.write(self.notBefore.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.notBefore = LogIndex(try reader.read())
@@ -94,9 +94,9 @@ package struct SnapshotWantedAnswer: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
-        self.offer = try reader.readOptional { reader throws(FormatFault) in
+        self.offer = try reader.readOptional { reader throws(FormatError) in
             SnapshotOffer(
                 snapshot: SnapshotID(try reader.read()),
                 anchor: LogAnchor(
@@ -147,15 +147,15 @@ package struct SnapshotManifest: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.anchor = LogAnchor(
             position: LogPosition(
                 term: Term(try reader.read()), index: LogIndex(try reader.read())),
             chain: try reader.read())
         var last = ""
-        self.files = try reader.readArray(field: "files", limit: SnapshotFormat.mostFiles) {
-            reader throws(FormatFault) in
+        self.files = try reader.readArray(field: "files", limit: SnapshotFormat.maxFiles) {
+            reader throws(FormatError) in
             let at = reader.offset
             let name = try reader.readString(
                 field: "file", limit: SnapshotFormat.longestNameBytes)
@@ -176,7 +176,7 @@ package struct SnapshotPieceRequest: WireMessage, Equatable {
     /// The file's position in the manifest.
     package let file: UInt32
     package let offset: UInt64
-    /// At most `SnapshotFormat.mostPieceBytes`.
+    /// At most `SnapshotFormat.maxPieceBytes`.
     package let count: UInt32
 
     package init(
@@ -198,7 +198,7 @@ package struct SnapshotPieceRequest: WireMessage, Equatable {
         writer.write(self.count)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
         self.snapshot = SnapshotID(try reader.read())
@@ -206,14 +206,14 @@ package struct SnapshotPieceRequest: WireMessage, Equatable {
         self.offset = try reader.read()
         let at = reader.offset
         self.count = try reader.read()
-        guard (1...UInt32(SnapshotFormat.mostPieceBytes)).contains(self.count) else {
+        guard (1...UInt32(SnapshotFormat.maxPieceBytes)).contains(self.count) else {
             throw .invalid(field: "count", offset: at)
         }
     }
 }
 
 extension ByteReader {
-    mutating func expectFirstVersion() throws(FormatFault) {
+    mutating func expectFirstVersion() throws(FormatError) {
         let version: UInt8 = try self.read()
         guard version == 1 else { throw .unknownVersion(Int(version)) }
     }

@@ -87,7 +87,7 @@ final class SnapshotInstaller {
                     "group": "\(group)", "through": "\(current.offered.offer.anchor)",
                     "from": "\(current.offered.from)",
                 ])
-            do throws(SnapshotFault) {
+            do throws(SnapshotError) {
                 var fetch = SnapshotFetch(
                     group, current.offered, into: self.directories.incoming(group, generation),
                     meta, mayGoOn: { [meta] in await Self.reasonToEndFetch(on: meta) })
@@ -102,7 +102,7 @@ final class SnapshotInstaller {
         self.underWay = nil
     }
 
-    private static func reasonToEndFetch(on meta: isolated MetaNode) -> SnapshotFault? {
+    private static func reasonToEndFetch(on meta: isolated MetaNode) -> SnapshotError? {
         guard meta.isRunning else { return .stopped }
         return meta.snapshotInstaller.underWay?.newer == nil ? nil : .superseded
     }
@@ -110,10 +110,10 @@ final class SnapshotInstaller {
     /// Whether another state is to be fetched at once. The next fetch continues with the files that
     /// this one has fetched, unless the disk has no room for them.
     private func canGoOn(
-        after fault: SnapshotFault, _ group: GroupID, _ generation: UInt64,
+        after error: SnapshotError, _ group: GroupID, _ generation: UInt64,
         on meta: isolated MetaNode
     ) async -> Bool {
-        switch fault {
+        switch error {
         case .stopped: return false
         case .superseded:
             guard let newer = self.underWay?.newer else { return false }
@@ -128,7 +128,7 @@ final class SnapshotInstaller {
         meta.groups[group]?.snapshotResumes =
             self.environment.now + self.settings.log.snapshots.pause
         self.logger.warning(
-            "no snapshot was installed", ["group": "\(group)", "reason": "\(fault)"])
+            "no snapshot was installed", ["group": "\(group)", "reason": "\(error)"])
         return false
     }
 
@@ -137,14 +137,14 @@ final class SnapshotInstaller {
     private func install(
         _ manifest: SnapshotManifest, in group: GroupID, as generation: UInt64,
         on meta: isolated MetaNode
-    ) async throws(SnapshotFault) {
+    ) async throws(SnapshotError) {
         let arrival = SnapshotArrival(
             group: group, generation: generation, manifest: manifest, settings: self.settings,
             stores: self.services.stores, files: self.environment.files)
         let (state, position, members): (GroupState, AppliedPosition, Configuration)
-        do throws(SnapshotFault) {
+        do throws(SnapshotError) {
             (state, position, members) = try await self.environment.blocking(.metadata) {
-                () throws(SnapshotFault) in try arrival.open()
+                () throws(SnapshotError) in try arrival.open()
             }
         } catch {
             await self.directories.discard(arrival.place)
@@ -199,7 +199,7 @@ final class SnapshotInstaller {
         let group = driver.group
         let restored = await self.environment.blocking(.metadata) {
             () -> RaftLogTables.Restored? in
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 return try tables.restore(group, applied: anchor.index)
             } catch { return nil }
         }
@@ -237,11 +237,11 @@ final class SnapshotInstaller {
         else { return true }
         let request = SnapshotWantedRequest(
             group: group, notBefore: driver.standing.truncated.index)
-        do throws(CallFault) {
+        do throws(CallError) {
             let response = try await self.services.peers.call(
                 leader, PeerRequest(kind: SnapshotFormat.wantedKind, head: request.encoded),
                 lane: .bulk, deadline: self.environment.now + SnapshotLimits.callTimeout)
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 let answer = try SnapshotWantedAnswer(decoding: response.head)
                 guard let offer = answer.offer, let driver = meta.groups[group] else { return true }
                 self.take(OfferedSnapshot(offer: offer, from: leader), driver, on: meta)

@@ -119,20 +119,20 @@ final class SnapshotSender: Sendable {
         _ checkpoint: Checkpoint, as id: SnapshotID, on meta: isolated MetaNode
     ) async {
         let group = checkpoint.state.group
-        do throws(SnapshotFault) {
+        do throws(SnapshotError) {
             let anchor = try await self.environment.blocking(.metadata) {
-                () throws(SnapshotFault) in try checkpoint.make()
+                () throws(SnapshotError) in try checkpoint.make()
             }
             // The copy does not change any more, so entries may be applied again.
             self.copied(group, on: meta)
             var files: [SnapshotManifest.File] = []
             for name in try await self.environment.blocking(
                 .disk,
-                throwing: { () throws(SnapshotFault) in try checkpoint.names() })
+                throwing: { () throws(SnapshotError) in try checkpoint.names() })
             {
                 files.append(
                     try await self.environment.blocking(.disk) {
-                        () throws(SnapshotFault) in try checkpoint.file(name)
+                        () throws(SnapshotError) in try checkpoint.file(name)
                     })
             }
             guard !meta.isFenced(group) else { throw .fenced }

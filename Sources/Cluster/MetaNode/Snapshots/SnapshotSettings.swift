@@ -6,7 +6,7 @@ package struct SnapshotSettings: Sendable, Equatable {
     /// The bytes per second that this node fetches, over all groups. So a state of many gigabytes
     /// neither fills the network nor keeps the disk from syncing the log.
     package var bytesPerSecond = 64 << 20
-    /// Bytes of one piece; at most `SnapshotFormat.mostPieceBytes`.
+    /// Bytes of one piece; at most `SnapshotFormat.maxPieceBytes`.
     package var pieceBytes = 1 << 20
     /// How long the leader holds a copy, and the log after it, once no node fetches it or waits for
     /// it.

@@ -108,8 +108,8 @@ final class SnapshotShelf: Sendable {
         let path = "\(held.directory)/\(files[Int(request.file)].name)"
         let fileSystem = self.environment.files
         let outcome = await self.environment.blocking(.disk) {
-            () -> Result<[UInt8], FileFault> in
-            do throws(FileFault) {
+            () -> Result<[UInt8], FileError> in
+            do throws(FileError) {
                 let file = try fileSystem.open(path, .read)
                 defer { file.close() }
                 return .success(try file.read(Int(request.count), at: request.offset))
@@ -125,8 +125,8 @@ final class SnapshotShelf: Sendable {
         case .success:
             return .refused(
                 code: SnapshotFormat.Refusal.unreadable, message: "\(path) is cut short")
-        case .failure(let fault):
-            return .refused(code: SnapshotFormat.Refusal.unreadable, message: "\(fault)")
+        case .failure(let failure):
+            return .refused(code: SnapshotFormat.Refusal.unreadable, message: "\(failure)")
         }
     }
 

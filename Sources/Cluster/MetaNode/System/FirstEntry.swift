@@ -15,7 +15,7 @@ struct FirstEntry: Sendable {
 
     let group: GroupID
     let bootstrap: Bootstrap
-    let administrator: CreatePerson?
+    let administrator: CreateUser?
 
     /// Proposes the entry until the group has it, or another node leads.
     func propose(through meta: MetaNode) async {
@@ -45,7 +45,7 @@ struct FirstEntry: Sendable {
     }
 
     private var operations: [AnyCommand] {
-        // The first access key and the first person are in the same entry as their group's slots, so
+        // The first access key and the first user are in the same entry as their group's slots, so
         // group 0 need not remember them.
         guard self.group != .system else {
             return [AnyCommand(self.bootstrap), AnyCommand(FinishBootstrap())]
@@ -57,10 +57,10 @@ struct FirstEntry: Sendable {
         if self.bootstrap.groupTable.group(owning: key.id.slot) == self.group {
             operations.append(AnyCommand(CreateAccessKey(key)))
         }
-        if let person = self.administrator,
-            self.bootstrap.groupTable.group(owning: person.name.slot) == self.group
+        if let user = self.administrator,
+            self.bootstrap.groupTable.group(owning: user.name.slot) == self.group
         {
-            operations.append(AnyCommand(person))
+            operations.append(AnyCommand(user))
         }
         return operations
     }

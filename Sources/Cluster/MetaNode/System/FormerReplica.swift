@@ -69,11 +69,11 @@ struct FormerReplica: Sendable {
         let request = PeerRequest(
             kind: MayLeaveRequest.kind, head: MayLeaveRequest(group: self.group).encoded)
         let response: PeerResponse
-        do throws(CallFault) {
+        do throws(CallError) {
             response = try await services.peers.call(
                 voter, request, deadline: services.environment.now + Self.askTimeout)
         } catch { return nil }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             return try MayLeaveAnswer(decoding: response.head).members
         } catch { return nil }
     }
@@ -88,7 +88,7 @@ extension MayLeaveRequest {
         else { return MayLeaveAnswer(members: nil) }
         let state = driver.state
         let isDurable = await meta.environment.blocking(.metadata) { () -> Bool in
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 try state.store.flush()
                 return true
             } catch {
@@ -126,7 +126,7 @@ package struct MayLeaveRequest: WireMessage, Equatable {
         writer.write(self.group.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.expectFirstVersion()
         self.group = GroupID(try reader.read())
     }
@@ -147,10 +147,10 @@ package struct MayLeaveAnswer: WireMessage, Equatable {
         writer.writeOptional(self.members) { $1.encode(into: &$0) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == Self.version else { throw .unknownVersion(Int(version)) }
-        self.members = try reader.readOptional { reader throws(FormatFault) in
+        self.members = try reader.readOptional { reader throws(FormatError) in
             try Configuration(from: &reader)
         }
     }

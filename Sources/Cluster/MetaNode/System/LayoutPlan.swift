@@ -104,8 +104,8 @@ package enum LayoutPlan {
     /// chunks keep their homes, and the lost copies count as owed until another store joins.
     package static func layout(
         after layout: Layout, for nodes: [NodeDescriptor]
-    ) throws(LayoutFault) -> Layout {
-        do throws(LayoutFault) {
+    ) throws(LayoutError) -> Layout {
+        do throws(LayoutError) {
             return try LayoutBuilder.rebuild(from: layout, nodes: nodes)
         } catch {
             guard error == .twoNodes || error == .noNodes else { throw error }

@@ -26,7 +26,7 @@ extension MetaNode {
     package nonisolated func knownGroupTable() async -> GroupTable? {
         guard let state = self.states[.system] else { return self.cluster.groupTable }
         return await self.environment.blocking(.metadata) { () -> GroupTable? in
-            do throws(StoreFault) {
+            do throws(StoreError) {
                 return try state.answer(AnyQuery(GroupTableQuery())).found(
                     by: GroupTableQuery.self)
             } catch { return nil }
@@ -116,7 +116,7 @@ extension MetaNode {
     }
 
     func beginReplica(of group: GroupID) async {
-        do throws(MetaFault) { try await self.addGroup(group) } catch {
+        do throws(MetaError) { try await self.addGroup(group) } catch {
             self.logger.error(
                 "a replica cannot begin", ["group": "\(group)", "reason": "\(error)"])
         }

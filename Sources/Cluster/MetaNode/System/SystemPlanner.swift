@@ -66,12 +66,12 @@ final class SystemPlanner {
         self.isUnderWay = false
     }
 
-    /// The nodes that were not heard for as long as `patience`.
+    /// The nodes that were not heard for as long as `timeout`.
     private func silent(
-        among nodes: [NodeID], for patience: Duration, listeningSince since: Instant
+        among nodes: [NodeID], for timeout: Duration, listeningSince since: Instant
     ) -> Set<NodeID> {
         self.news.silent(
-            among: nodes.filter { $0 != self.node }, for: patience, at: self.environment.now,
+            among: nodes.filter { $0 != self.node }, for: timeout, at: self.environment.now,
             listeningSince: since)
     }
 
@@ -84,7 +84,7 @@ final class SystemPlanner {
             let table = await meta.ask(GroupTableQuery(), of: .system, .local)
         else { return }
         let silent = self.silent(
-            among: nodes.map(\.id), for: self.settings.voterPatience, listeningSince: since)
+            among: nodes.map(\.id), for: self.settings.voterTimeout, listeningSince: since)
         guard let next = VoterPlan.next(after: table, for: nodes, silent: silent) else { return }
         let set = SetGroupTable(expected: table.version, table: next)
         if case .groupTableSet(let version) = await meta.decide(set, in: .system) {
@@ -109,7 +109,7 @@ final class SystemPlanner {
         let wanted = LayoutPlan.nodes(
             after: layout, for: records, diskBytes: diskBytes,
             silent: self.silent(
-                among: records.map(\.id), for: self.settings.placement.storePatience,
+                among: records.map(\.id), for: self.settings.placement.storeTimeout,
                 listeningSince: since))
         guard let nodes = wanted else {
             self.layoutWantedSince = nil
@@ -118,14 +118,14 @@ final class SystemPlanner {
         let waitingSince = self.layoutWantedSince ?? now
         self.layoutWantedSince = waitingSince
         if !LayoutPlan.isUrgent(nodes, after: layout),
-            now - waitingSince < self.settings.placement.changePatience,
+            now - waitingSince < self.settings.placement.changeTimeout,
             await !self.isSettled(by: layout.version)
         {
             return
         }
         let next: Layout
-        do throws(LayoutFault) {
-            next = try await self.environment.blocking(.compute) { () throws(LayoutFault) in
+        do throws(LayoutError) {
+            next = try await self.environment.blocking(.compute) { () throws(LayoutError) in
                 try LayoutPlan.layout(after: layout, for: nodes)
             }
         } catch {
@@ -147,7 +147,7 @@ final class SystemPlanner {
                     .joined(separator: ","),
             ])
         // So that the next check uses the new layout. If this fails, that check changes nothing.
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             try await self.cluster.refreshTables(
                 by: self.environment.now + self.cluster.settings.attemptTimeout)
         } catch {}
@@ -156,7 +156,7 @@ final class SystemPlanner {
     /// Whether every chunk has all the copies that a layout wants, as the groups' leaders report.
     private func isSettled(by version: LayoutVersion) async -> Bool {
         for group in self.cluster.dataGroups {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 let answer = try await self.cluster.query(
                     RepairLedgerQuery(), in: group, freshness: .led,
                     deadline: self.environment.now + self.cluster.settings.attemptTimeout)

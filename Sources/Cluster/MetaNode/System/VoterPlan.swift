@@ -12,7 +12,7 @@ import Primitives
 /// is replaced by a node that is heard, and stays if there is none.
 package enum VoterPlan {
     /// Two of five may fail. With more, every write would wait for more nodes.
-    package static let mostVoters = 5
+    package static let maxVoters = 5
 
     /// The next table. Nil when this one can stay.
     ///
@@ -49,7 +49,7 @@ package enum VoterPlan {
         let spares = able.filter { !voters.contains($0.id) && !silent.contains($0.id) }
         guard !chosen.isEmpty || !spares.isEmpty else { return voters }
         // The largest odd number.
-        let count = (min(Self.mostVoters, chosen.count + spares.count) - 1) / 2 * 2 + 1
+        let count = (min(Self.maxVoters, chosen.count + spares.count) - 1) / 2 * 2 + 1
         let replaced = chosen.map(\.id).filter(silent.contains).prefix(spares.count)
         chosen.removeAll { replaced.contains($0.id) }
         while chosen.count < count {

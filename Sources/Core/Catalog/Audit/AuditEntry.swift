@@ -5,7 +5,7 @@ internal import Wire
 /// Something that happened in a drive or to an account, and who did it. Kept for 90 days.
 package struct AuditEntry: Equatable, Sendable {
     package let time: Timestamp
-    package let person: PersonName
+    package let user: UserName
     package let origin: RequestOrigin
     package let action: AuditAction
     /// Nil for what is about an account.
@@ -17,12 +17,12 @@ package struct AuditEntry: Equatable, Sendable {
     package let count: UInt32
 
     package init(
-        _ action: AuditAction, by person: PersonName, from origin: RequestOrigin,
+        _ action: AuditAction, by user: UserName, from origin: RequestOrigin,
         at time: Timestamp,
         item: ItemNumber? = nil, name: String, count: UInt32 = 1
     ) {
         self.time = time
-        self.person = person
+        self.user = user
         self.origin = origin
         self.action = action
         self.item = item
@@ -47,9 +47,9 @@ package enum AuditAction: UInt8, CaseIterable, Sendable {
     case versionsDeleted = 21
     case signedIn = 32
     case passwordChanged = 33
-    case personChanged = 34
-    case personRemoved = 35
-    case secondFactorChanged = 36
+    case userChanged = 34
+    case userRemoved = 35
+    case twoFactorChanged = 36
     /// An administrator reset the password of the drive's owner.
     case passwordReset = 37
     case accessKeyCreated = 38
@@ -67,7 +67,7 @@ enum AuditRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .audit
     static let leavesTraces = true
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try AuditEntry(decoding: value).time + CatalogLimits.auditLifetime
     }
 }
@@ -79,10 +79,10 @@ extension OpenEntry {
     func audit(
         _ action: AuditAction, by subject: Subject, item: ItemNumber? = nil, name: String,
         in drive: BucketName, count: UInt32 = 1, place: UInt16 = 0
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         guard let origin = subject.origin else { return }
         let entry = AuditEntry(
-            action, by: subject.person, from: origin, at: self.now, item: item, name: name,
+            action, by: subject.user, from: origin, at: self.now, item: item, name: name,
             count: count)
         try self.slotRows.add(
             AuditRows.self,
@@ -97,7 +97,7 @@ extension AuditEntry: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.time)
-        writer.write(self.person)
+        writer.write(self.user)
         writer.write(self.origin)
         writer.write(self.action.rawValue)
         writer.writeOptional(self.item) { $0.write($1.rawValue) }
@@ -105,18 +105,18 @@ extension AuditEntry: WireMessage {
         writer.write(self.count)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let time = try reader.readTimestamp()
-        let person = try PersonName(from: &reader)
+        let user = try UserName(from: &reader)
         let origin = try RequestOrigin(from: &reader)
         let at = reader.offset
         guard let action = AuditAction(rawValue: try reader.read()) else {
             throw .invalid(field: "action", offset: at)
         }
         self.init(
-            action, by: person, from: origin, at: time,
-            item: try reader.readOptional { (reader) throws(FormatFault) in
+            action, by: user, from: origin, at: time,
+            item: try reader.readOptional { (reader) throws(FormatError) in
                 ItemNumber(rawValue: try reader.read())
             },
             name: try reader.readString(

@@ -25,7 +25,7 @@ package struct AuditQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<AuditPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<AuditPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let root = try drive.item(.root) else {
             return .noSuchBucket
@@ -74,7 +74,7 @@ extension AuditQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(
@@ -89,7 +89,7 @@ extension AuditPage: WireMessage {
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.entries = try reader.readMessages(field: "entries", limit: CatalogLimits.listPage)
         self.next = try reader.readOptionalMessage()
     }
@@ -98,7 +98,7 @@ extension AuditPage: WireMessage {
 extension AuditPlace: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let place = Self(bytes: Array(try reader.readRaw(Self.sizeBytes))) else {
             throw .invalid(field: "place", offset: at)

@@ -27,7 +27,7 @@ package struct RecordAudit: Command {
     /// Changes to accounts work on a full cluster, so they must be audited there too.
     package var grows: Bool { self.entries.contains { $0.action == .read } }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.anyBucket(self.drive) != nil else { return .noSuchBucket }
         for (place, event) in self.entries.enumerated() {
             let key = CatalogKeys.audit(
@@ -44,7 +44,7 @@ extension RecordAudit: WireMessage {
         writer.writeMessages(self.entries)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(
             try reader.readMessages(

@@ -20,14 +20,14 @@ package struct BucketCount: Sendable {
 
     package init(
         of bucket: BucketName, ownedBy owner: OwnerID, in snapshot: CatalogView
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.view = snapshot
         self.bucket = bucket
         self.correctionBytes = try 0 &- snapshot.usage(of: bucket, ownedBy: owner).balance
     }
 
     /// Returns the count after one more step.
-    package func advanced() throws(StoreFault) -> Self {
+    package func advanced() throws(StoreError) -> Self {
         guard let part = self.parts.first else { return self }
         let family = part == .heads ? CatalogFamilies.heads : CatalogFamilies.rows
         let prefix =
@@ -53,7 +53,7 @@ package struct BucketCount: Sendable {
 
     private static func size(
         in value: [UInt8], of part: Part, _ family: Family, _ key: [UInt8]
-    ) throws(StoreFault) -> UInt64 {
+    ) throws(StoreError) -> UInt64 {
         switch part {
         case .heads: return try CatalogView.decode(value, of: family, key, as: ObjectHead.self).size
         case .versions:

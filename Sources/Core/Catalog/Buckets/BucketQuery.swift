@@ -17,7 +17,7 @@ package struct BucketQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<Bucket> {
+    ) throws(StoreError) -> QueryResult<Bucket> {
         try view.bucket(self.name).map { .found($0) } ?? .noSuchBucket
     }
 
@@ -31,7 +31,7 @@ extension BucketQuery: WireMessage {
         writer.write(self.name)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try BucketName(from: &reader))
     }
 }

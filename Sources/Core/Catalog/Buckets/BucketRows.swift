@@ -9,7 +9,7 @@ enum BucketRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let bucket = try Bucket(decoding: value)
         try self.check(key, is: CatalogKeys.bucket(bucket.name))
         return SlotRowTraces(

@@ -33,14 +33,14 @@ struct BucketSettingValue: WireMessage {
         writer.writeBytes(self.bytes)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.bytes = try reader.readBucketSetting()
     }
 }
 
 extension BucketSetting {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let setting = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "bucket setting", offset: at)
@@ -50,7 +50,7 @@ extension BucketSetting {
 }
 
 extension ByteReader {
-    mutating func readBucketSetting() throws(FormatFault) -> [UInt8] {
+    mutating func readBucketSetting() throws(FormatError) -> [UInt8] {
         Array(try self.readBytes(field: "bucket setting", limit: CatalogLimits.bucketSettingBytes))
     }
 }

@@ -16,7 +16,7 @@ package struct BucketSettingQuery: Query {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[UInt8]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[UInt8]> {
         if let value = try view.setting(self.setting, of: self.bucket) { return .found(value) }
         return try view.hasBucket(self.bucket) ? .absent : .noSuchBucket
     }
@@ -27,7 +27,7 @@ package struct BucketSettingQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [UInt8] { try reader.readBucketSetting() }
+    ) throws(FormatError) -> [UInt8] { try reader.readBucketSetting() }
 }
 
 extension BucketSettingQuery: WireMessage {
@@ -36,7 +36,7 @@ extension BucketSettingQuery: WireMessage {
         writer.write(self.setting.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(try BucketSetting(from: &reader), of: bucket)
     }

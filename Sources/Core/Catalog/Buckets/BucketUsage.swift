@@ -48,14 +48,14 @@ extension BucketUsage: WireMessage {
         writer.writeOptional(self.limitBytes) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.bucket = try BucketName(from: &reader)
         self.owner = try OwnerID(from: &reader)
         self.isCounted = try reader.readBool()
         self.isDeleted = try reader.readBool()
         self.balance = try reader.read()
-        self.limitBytes = try reader.readOptional { (reader) throws(FormatFault) in
+        self.limitBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
     }

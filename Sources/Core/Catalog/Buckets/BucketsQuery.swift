@@ -15,7 +15,7 @@ package struct BucketsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<BucketPage> {
+    ) throws(StoreError) -> QueryResult<BucketPage> {
         .found(BucketPage(try view.buckets(self.list), of: try view.ownedSlots()))
     }
 
@@ -31,7 +31,7 @@ extension BucketsQuery: WireMessage {
         writer.write(self.list)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListBuckets(from: &reader))
     }
 }
@@ -53,7 +53,7 @@ extension BucketPage: WireMessage {
         writer.write(self.slots)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try reader.readMessages(field: "buckets", limit: CatalogLimits.bucketPage),
             of: try SlotTally(from: &reader))

@@ -6,7 +6,7 @@ extension CatalogView {
     /// The bytes of a setting. Nil if the bucket doesn't have this setting.
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName
-    ) throws(StoreFault) -> [UInt8]? {
+    ) throws(StoreError) -> [UInt8]? {
         try self.row(
             CatalogFamilies.rows, CatalogKeys.setting(setting, of: bucket),
             as: BucketSettingValue.self)?.bytes
@@ -15,12 +15,12 @@ extension CatalogView {
     /// The links of a bucket that were revoked one by one, in the order in which they expire.
     package func revokedLinks(
         of bucket: BucketName, limit: Int
-    ) throws(StoreFault) -> [RevokedLink] {
+    ) throws(StoreError) -> [RevokedLink] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.revokedLinks(of: bucket)))
         var revoked: [RevokedLink] = []
         while revoked.count < limit, let pair = try cursor.next() {
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 revoked.append(try CatalogKeys.revokedLink(ofKey: pair.key))
             } catch {
                 throw .corrupt("rows \(Hex.encode(pair.key)) is no revoked link: \(error)")
@@ -34,13 +34,13 @@ extension CatalogView {
     /// The usage of a bucket. It is not counted yet if an earlier release created the bucket.
     package func usage(
         of bucket: BucketName, ownedBy owner: OwnerID
-    ) throws(StoreFault) -> BucketUsage {
+    ) throws(StoreError) -> BucketUsage {
         try self.row(CatalogFamilies.rows, BucketUsageRows.key(of: bucket, ownedBy: owner))
             ?? BucketUsage(bucket: bucket, owner: owner)
     }
 
     /// One page of the usage rows in the slots that the group owns.
-    package func usages(after last: BucketUsage?, limit: Int) throws(StoreFault) -> [BucketUsage] {
+    package func usages(after last: BucketUsage?, limit: Int) throws(StoreError) -> [BucketUsage] {
         let rows = CatalogFamilies.rows
         let cursor = self.scan(rows, KeyRange(prefix: [CatalogKeys.Kind.bucketUsage.rawValue]))
         if let last { cursor.seek(BucketUsageRows.key(of: last.bucket, ownedBy: last.owner) + [0]) }
@@ -52,23 +52,23 @@ extension CatalogView {
         return usages
     }
 
-    package func bucketCharges(of drive: BucketName) throws(StoreFault) -> BucketCharges {
+    package func bucketCharges(of drive: BucketName) throws(StoreError) -> BucketCharges {
         try self.row(CatalogFamilies.rows, BucketChargeRows.key(of: drive)) ?? BucketCharges()
     }
 
     // MARK: Versions that end by time
 
     /// The first buckets whose versions the leader should look at now.
-    package func bucketsToExpire(by time: Timestamp) throws(StoreFault) -> [BucketName] {
+    package func bucketsToExpire(by time: Timestamp) throws(StoreError) -> [BucketName] {
         let section = SlotSection(of: VersionExpiryRows.self)
-        return try self.endings(by: time) { $0 == section }.map { (row) throws(StoreFault) in
-            do throws(FormatFault) { return try CatalogKeys.drive(ofRow: row.key) } catch {
+        return try self.endings(by: time) { $0 == section }.map { (row) throws(StoreError) in
+            do throws(FormatError) { return try CatalogKeys.drive(ofRow: row.key) } catch {
                 throw .corrupt("\(Hex.encode(row.key)) names no bucket: \(error)")
             }
         }
     }
 
-    package func isQueuedForExpiry(_ bucket: BucketName) throws(StoreFault) -> Bool {
+    package func isQueuedForExpiry(_ bucket: BucketName) throws(StoreError) -> Bool {
         let row = SlotRowName(
             section: SlotSection(of: VersionExpiryRows.self),
             key: CatalogKeys.versionExpiry(of: bucket))

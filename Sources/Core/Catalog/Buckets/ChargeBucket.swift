@@ -8,11 +8,11 @@ package struct ChargeBucket: Command {
         tag: 236, scope: .dataGroups, proposer: .metaNode, mayRepeat: true)
 
     package let bucket: BucketName
-    package let owner: PersonName
+    package let owner: UserName
     /// Replaces the bucket's previous charge.
     package let sizeBytes: UInt64
 
-    package init(_ bucket: BucketName, sizeBytes: UInt64, to owner: PersonName) {
+    package init(_ bucket: BucketName, sizeBytes: UInt64, to owner: UserName) {
         self.bucket = bucket
         self.owner = owner
         self.sizeBytes = sizeBytes
@@ -27,7 +27,7 @@ package struct ChargeBucket: Command {
 
     package var slot: Slot? { self.owner.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let drive = self.owner.drive
         guard try entry.tree(of: drive)?.owner == self.owner.owner else { return .noSuchDrive }
         var charges = try entry.view.bucketCharges(of: drive)
@@ -96,10 +96,10 @@ extension BucketCharges: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.entries = try reader.readArray(field: "buckets", limit: Self.maxBuckets) {
-            (reader) throws(FormatFault) in
+            (reader) throws(FormatError) in
             Entry(bucket: try BucketName(from: &reader), sizeBytes: try reader.read())
         }
     }
@@ -112,9 +112,9 @@ extension ChargeBucket: WireMessage {
         writer.write(self.sizeBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.bucket = try BucketName(from: &reader)
-        self.owner = try PersonName(from: &reader)
+        self.owner = try UserName(from: &reader)
         self.sizeBytes = try reader.read()
     }
 }

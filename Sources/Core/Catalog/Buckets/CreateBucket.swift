@@ -33,7 +33,7 @@ package struct CreateBucket: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.anyBucket(self.name) {
             return present.owner == self.owner && !present.isDrive
                 ? .bucketAlreadyOwned : .bucketTaken
@@ -61,7 +61,7 @@ extension CreateBucket: WireMessage {
         if let limitBytes { writer.write(limitBytes) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let name = try BucketName(from: &reader)
         let owner = try OwnerID(from: &reader)
         let key = try reader.readBytes(

@@ -11,21 +11,21 @@ package struct CrossOriginRule: Equatable, Sendable {
     package let methods: [String]
     /// Headers that a request may have besides the safelisted ones. Each may contain one `*`, which
     /// matches any text.
-    package let requestFields: [String]
+    package let requestHeaders: [String]
     /// Response headers that the page's scripts may read besides the safelisted ones.
-    package let exposedFields: [String]
+    package let exposedHeaders: [String]
     /// How long a browser may cache the answer to a preflight request. Nil: the browser's default.
     package let maxAgeSeconds: UInt32?
 
     package init(
-        id: String? = nil, origins: [String], methods: [String], requestFields: [String] = [],
-        exposedFields: [String] = [], maxAgeSeconds: UInt32? = nil
+        id: String? = nil, origins: [String], methods: [String], requestHeaders: [String] = [],
+        exposedHeaders: [String] = [], maxAgeSeconds: UInt32? = nil
     ) {
         self.id = id
         self.origins = origins
         self.methods = methods
-        self.requestFields = requestFields
-        self.exposedFields = exposedFields
+        self.requestHeaders = requestHeaders
+        self.exposedHeaders = exposedHeaders
         self.maxAgeSeconds = maxAgeSeconds
     }
 
@@ -41,29 +41,29 @@ package struct CrossOriginRule: Equatable, Sendable {
 extension CrossOriginRule: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.writeOptional(self.id) { $0.writeString($1) }
-        for texts in [self.origins, self.methods, self.requestFields, self.exposedFields] {
+        for texts in [self.origins, self.methods, self.requestHeaders, self.exposedHeaders] {
             writer.writeArray(texts) { $0.writeString($1) }
         }
         writer.writeOptional(self.maxAgeSeconds) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            id: try reader.readOptional { (reader) throws(FormatFault) in
+            id: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readString(field: "rule", limit: CatalogLimits.crossOriginBytes)
             },
             origins: try Self.readTexts(from: &reader), methods: try Self.readTexts(from: &reader),
-            requestFields: try Self.readTexts(from: &reader),
-            exposedFields: try Self.readTexts(from: &reader),
-            maxAgeSeconds: try reader.readOptional { (reader) throws(FormatFault) in
+            requestHeaders: try Self.readTexts(from: &reader),
+            exposedHeaders: try Self.readTexts(from: &reader),
+            maxAgeSeconds: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.read()
             })
     }
 
-    private static func readTexts(from reader: inout ByteReader) throws(FormatFault) -> [String] {
+    private static func readTexts(from reader: inout ByteReader) throws(FormatError) -> [String] {
         try reader.readArray(
             field: "cross-origin rule", limit: CatalogLimits.crossOriginBytes
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             try reader.readString(
                 field: "cross-origin rule", limit: CatalogLimits.crossOriginBytes)
         }
@@ -71,7 +71,7 @@ extension CrossOriginRule: WireMessage {
 }
 
 extension ByteReader {
-    mutating func readCrossOriginRules() throws(FormatFault) -> [CrossOriginRule] {
+    mutating func readCrossOriginRules() throws(FormatError) -> [CrossOriginRule] {
         let start = self.offset
         let rules: [CrossOriginRule] = try self.readMessages(
             field: "cross-origin rules", limit: CatalogLimits.crossOriginRules)

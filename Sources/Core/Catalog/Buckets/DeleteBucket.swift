@@ -18,7 +18,7 @@ package struct DeleteBucket: Command {
 
     package var slot: Slot? { self.name.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.name) else { return .noSuchBucket }
         guard try !entry.view.hasObjects(self.name) else { return .bucketNotEmpty }
         let most = CatalogLimits.uploadsEndedWithBucket
@@ -41,7 +41,7 @@ package struct DeleteBucket: Command {
         return .bucketDeleted
     }
 
-    private func deleteSettings(in entry: OpenEntry) throws(StoreFault) {
+    private func deleteSettings(in entry: OpenEntry) throws(StoreError) {
         let rows = CatalogFamilies.rows
         let settings = entry.view.scan(rows, KeyRange(prefix: CatalogKeys.settings(of: self.name)))
         while let row = try settings.next() { entry.delete(rows, row.key) }
@@ -51,7 +51,7 @@ package struct DeleteBucket: Command {
 extension DeleteBucket: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.name) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try BucketName(from: &reader))
     }
 }

@@ -21,7 +21,7 @@ package struct QueueVersionExpiry: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         try entry.queueExpiry(of: self.bucket, after: .seconds(Int64(self.pauseSeconds)))
         return .expiryQueued
     }
@@ -35,7 +35,7 @@ enum VersionExpiryRows: SlotRowKind {
     static let leavesTraces = true
     static let isEndedByDuty = true
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         var reader = ByteReader(value)
         let time = try reader.readTimestamp()
         try reader.finish()
@@ -45,7 +45,7 @@ enum VersionExpiryRows: SlotRowKind {
 
 extension OpenEntry {
     /// Queues a bucket if its versions end by time. Takes it out of the queue if they don't.
-    func queueExpiry(of bucket: BucketName, after pause: Duration) throws(StoreFault) {
+    func queueExpiry(of bucket: BucketName, after pause: Duration) throws(StoreError) {
         var value: [UInt8]?
         if try self.bucket(bucket)?.versionLifetime != nil {
             var writer = ByteWriter()
@@ -69,7 +69,7 @@ extension QueueVersionExpiry: WireMessage {
         writer.write(self.pauseSeconds)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(bucket: bucket, pauseSeconds: try reader.read())
     }

@@ -7,7 +7,7 @@ struct Quotas {
     let entry: OpenEntry
 
     /// Whether the owner's quota allows a bucket or a drive to grow by this many bytes.
-    func hasQuota(for growthBytes: Int64, in bucket: Bucket) throws(StoreFault) -> Bool {
+    func hasQuota(for growthBytes: Int64, in bucket: Bucket) throws(StoreError) -> Bool {
         guard growthBytes > 0 else { return true }
         guard bucket.isDrive else {
             let usage = try self.entry.view.usage(of: bucket.name, ownedBy: bucket.owner)
@@ -19,7 +19,7 @@ struct Quotas {
     }
 
     /// Counts bytes against the quota: in a bucket's usage, or as reserved in a drive.
-    func addUsage(_ bytes: Int64, to name: BucketName) throws(StoreFault) {
+    func addUsage(_ bytes: Int64, to name: BucketName) throws(StoreError) {
         guard bytes != 0, let bucket = try self.entry.anyBucket(name) else { return }
         guard bucket.isDrive else {
             var usage = try self.entry.view.usage(of: name, ownedBy: bucket.owner)
@@ -40,7 +40,7 @@ struct Quotas {
     }
 
     /// Replaces a drive's charges, and adjusts its reserved bytes.
-    func set(_ charges: BucketCharges, of drive: BucketName) throws(StoreFault) {
+    func set(_ charges: BucketCharges, of drive: BucketName) throws(StoreError) {
         let before = try self.entry.view.bucketCharges(of: drive)
         guard charges != before else { return }
         try self.addUsage(

@@ -32,7 +32,7 @@ package struct SetBucketLimit: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.bucket(self.bucket)?.owner == self.owner else {
             if self.limitBytes == nil {
                 entry.quotas.deleteUsage(of: self.bucket, ownedBy: self.owner)
@@ -58,13 +58,13 @@ extension SetBucketLimit: WireMessage {
         writer.writeOptional(self.correctionBytes) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.bucket = try BucketName(from: &reader)
         self.owner = try OwnerID(from: &reader)
-        self.limitBytes = try reader.readOptional { (reader) throws(FormatFault) in
+        self.limitBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
-        self.correctionBytes = try reader.readOptional { (reader) throws(FormatFault) in
+        self.correctionBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
     }

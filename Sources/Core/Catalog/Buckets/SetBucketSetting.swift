@@ -25,7 +25,7 @@ package struct SetBucketSetting: Command {
     package var slot: Slot? { self.bucket.slot }
     package var grows: Bool { self.value != nil }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard try entry.bucket(self.bucket) != nil else { return .noSuchBucket }
         let key = CatalogKeys.setting(self.setting, of: self.bucket)
         if let value = self.value {
@@ -44,10 +44,10 @@ extension SetBucketSetting: WireMessage {
         writer.writeOptional(self.value) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), setting: try BucketSetting(from: &reader),
-            value: try reader.readOptional { (reader) throws(FormatFault) in
+            value: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readBucketSetting()
             })
     }

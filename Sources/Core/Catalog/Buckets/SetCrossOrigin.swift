@@ -23,7 +23,7 @@ package struct SetCrossOrigin: Command {
     package var slot: Slot? { self.bucket.slot }
     package var grows: Bool { !self.rules.isEmpty }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         entry.setBucket(self.bucket, bucket.with(crossOrigin: self.rules))
         return .crossOriginSet
@@ -36,7 +36,7 @@ extension SetCrossOrigin: WireMessage {
         writer.writeMessages(self.rules)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), rules: try reader.readCrossOriginRules())
     }

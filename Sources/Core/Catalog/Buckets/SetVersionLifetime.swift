@@ -22,7 +22,7 @@ package struct SetVersionLifetime: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         entry.setBucket(self.bucket, bucket.with(versionLifetime: self.lifetime))
         return .versioningSet
@@ -35,7 +35,7 @@ extension SetVersionLifetime: WireMessage {
         writer.write(versionLifetime: self.lifetime)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(bucket: try BucketName(from: &reader), lifetime: try reader.readVersionLifetime())
     }
 }

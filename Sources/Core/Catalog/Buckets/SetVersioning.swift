@@ -23,7 +23,7 @@ package struct SetVersioning: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         guard self.versioning != .never else { return .malformed }
         entry.setBucket(self.bucket, bucket.with(self.versioning))
@@ -37,7 +37,7 @@ extension SetVersioning: WireMessage {
         writer.write(self.versioning)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(bucket: try BucketName(from: &reader), versioning: try Versioning(from: &reader))
     }
 }

@@ -21,9 +21,9 @@ package struct AuthoriseDeletions: Command {
 
     package typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
@@ -50,7 +50,7 @@ extension AuthoriseDeletions: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let milliseconds = try reader.read(Int64.self)
         guard (0...Self.longestGraceMilliseconds).contains(milliseconds) else {

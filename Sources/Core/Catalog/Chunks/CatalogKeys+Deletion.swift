@@ -8,7 +8,7 @@ extension CatalogKeys {
     static let chunks = KeyRange(prefix: [Kind.chunk.rawValue])
 
     /// The chunk in a key that `chunk` made.
-    static func chunk(ofKey key: [UInt8]) throws(FormatFault) -> ChunkKey {
+    static func chunk(ofKey key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let slot = Slot(rawValue: try reader.read())
@@ -33,7 +33,7 @@ extension CatalogKeys {
     }
 
     /// The chunk and the time in a key that `queued` made.
-    static func queued(ofKey key: [UInt8]) throws(FormatFault) -> (ChunkKey, Timestamp) {
+    static func queued(ofKey key: [UInt8]) throws(FormatError) -> (ChunkKey, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt16.self)
         let time = Timestamp(milliseconds: try reader.read())
@@ -74,7 +74,7 @@ extension CatalogKeys {
     }
 
     /// The place in a key that `owedCopy` made.
-    static func owedPlace(ofKey key: [UInt8]) throws(FormatFault) -> OwedPlace {
+    static func owedPlace(ofKey key: [UInt8]) throws(FormatError) -> OwedPlace {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(UInt32.self)
@@ -92,7 +92,7 @@ extension CatalogKeys {
     }
 
     /// The chunk in a key that `deletion` made.
-    static func chunk(ofDeletion key: [UInt8]) throws(FormatFault) -> ChunkKey {
+    static func chunk(ofDeletion key: [UInt8]) throws(FormatError) -> ChunkKey {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(UInt32.self)
@@ -111,7 +111,7 @@ extension KeyWriter {
 }
 
 extension KeyReader {
-    fileprivate mutating func readChunkKey() throws(FormatFault) -> ChunkKey {
+    fileprivate mutating func readChunkKey() throws(FormatError) -> ChunkKey {
         ChunkKey(
             slot: Slot(rawValue: try self.read()),
             name: ChunkName(incarnation: try self.read(), counter: try self.read()))

@@ -5,7 +5,7 @@ internal import Wire
 extension CatalogView {
     // MARK: Deletion
 
-    package func deletions(_ list: ListDeletions) throws(StoreFault) -> DeletionPage {
+    package func deletions(_ list: ListDeletions) throws(StoreError) -> DeletionPage {
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.deletions(of: list.node, after: list.after))
         var chunks: [ChunkKey] = []
@@ -15,7 +15,7 @@ extension CatalogView {
             guard let pair = try cursor.next() else {
                 return DeletionPage(chunks: chunks, next: nil, owesCopies: owesCopies)
             }
-            let key = try Self.read(pair.key, "deletion") { (key) throws(FormatFault) in
+            let key = try Self.read(pair.key, "deletion") { (key) throws(FormatError) in
                 try CatalogKeys.chunk(ofDeletion: key)
             }
             last = key
@@ -26,7 +26,7 @@ extension CatalogView {
         return DeletionPage(chunks: chunks, next: last, owesCopies: owesCopies)
     }
 
-    func state(of key: ChunkKey) throws(StoreFault) -> ChunkState {
+    func state(of key: ChunkKey) throws(StoreError) -> ChunkState {
         guard case .owned = try self.ownership(of: key.slot) else { return .slotNotOwned }
         return try self.chunk(key.name, in: key.slot).map { .present($0) } ?? .absent
     }
@@ -35,11 +35,11 @@ extension CatalogView {
     /// later than `time`, and those whose slots the group doesn't own.
     package func oldest(
         in queue: ChunkQueue, through time: Timestamp, limit: Int
-    ) throws(StoreFault) -> [ChunkKey] {
+    ) throws(StoreError) -> [ChunkKey] {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(queue))
         var chunks: [ChunkKey] = []
         while chunks.count < limit, let pair = try cursor.next() {
-            let (key, since) = try Self.read(pair.key, "queue") { (key) throws(FormatFault) in
+            let (key, since) = try Self.read(pair.key, "queue") { (key) throws(FormatError) in
                 try CatalogKeys.queued(ofKey: key)
             }
             guard since <= time else { break }
@@ -49,9 +49,9 @@ extension CatalogView {
     }
 
     static func read<Value>(
-        _ key: [UInt8], _ kind: String, _ body: ([UInt8]) throws(FormatFault) -> Value
-    ) throws(StoreFault) -> Value {
-        do throws(FormatFault) {
+        _ key: [UInt8], _ kind: String, _ body: ([UInt8]) throws(FormatError) -> Value
+    ) throws(StoreError) -> Value {
+        do throws(FormatError) {
             return try body(key)
         } catch {
             throw .corrupt("rows \(Hex.encode(key)) is no \(kind): \(error)")
@@ -60,27 +60,27 @@ extension CatalogView {
 
     // MARK: Repair
 
-    package func repairLedger() throws(StoreFault) -> RepairLedger {
+    package func repairLedger() throws(StoreError) -> RepairLedger {
         try self.row(CatalogFamilies.rows, CatalogKeys.repairLedger) ?? RepairLedger()
     }
 
     /// The log time when the oldest repair of a chunk that lacks copies began. Nil if no chunk
     /// lacks any.
-    package func lackingSince() throws(StoreFault) -> Timestamp? {
+    package func lackingSince() throws(StoreError) -> Timestamp? {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.queue(.lacking))
         guard let pair = try cursor.next() else { return nil }
-        return try Self.read(pair.key, "queue") { (key) throws(FormatFault) in
+        return try Self.read(pair.key, "queue") { (key) throws(FormatError) in
             try CatalogKeys.queued(ofKey: key)
         }.1
     }
 
-    func owesCopies(_ node: NodeID) throws(StoreFault) -> Bool {
+    func owesCopies(_ node: NodeID) throws(StoreError) -> Bool {
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.owedCopies(of: node, after: nil))
         return try cursor.next() != nil
     }
 
-    func owedCopies(_ list: ListOwedCopies) throws(StoreFault) -> OwedCopyPage {
+    func owedCopies(_ list: ListOwedCopies) throws(StoreError) -> OwedCopyPage {
         let asOf = try self.applied()?.index ?? .zero
         let cursor = self.scan(
             CatalogFamilies.rows, CatalogKeys.owedCopies(of: list.node, after: list.after))
@@ -90,7 +90,7 @@ extension CatalogView {
             guard let pair = try cursor.next() else {
                 return OwedCopyPage(asOf: asOf, copies: copies, next: nil)
             }
-            let place = try Self.read(pair.key, "owed copy") { (key) throws(FormatFault) in
+            let place = try Self.read(pair.key, "owed copy") { (key) throws(FormatError) in
                 try CatalogKeys.owedPlace(ofKey: key)
             }
             last = place
@@ -113,7 +113,7 @@ extension CatalogView {
     /// `limit` rows.
     package func chunkRows(
         after last: ChunkKey?, limit: Int
-    ) throws(StoreFault) -> ChunkRowPage {
+    ) throws(StoreError) -> ChunkRowPage {
         let cursor = self.scan(CatalogFamilies.rows, CatalogKeys.chunks(after: last))
         var page = ChunkRowPage()
         for _ in 0..<limit {
@@ -121,7 +121,7 @@ extension CatalogView {
                 page.next = nil
                 return page
             }
-            let key = try Self.read(pair.key, "chunk") { (key) throws(FormatFault) in
+            let key = try Self.read(pair.key, "chunk") { (key) throws(FormatError) in
                 try CatalogKeys.chunk(ofKey: key)
             }
             page.next = key
@@ -132,7 +132,7 @@ extension CatalogView {
         return page
     }
 
-    func holdings(_ list: ListHoldings) throws(StoreFault) -> HoldingsPage {
+    func holdings(_ list: ListHoldings) throws(StoreError) -> HoldingsPage {
         let page = try self.chunkRows(
             after: list.after, limit: min(max(1, list.limit), CatalogLimits.chunksPerSweep))
         let held = page.rows.filter { $0.row.isLiving && $0.row.holders.contains(list.node) }

@@ -116,7 +116,7 @@ extension ChunkRepair: WireMessage {
         writer.write(self.isUnplaced)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(since: try reader.readTimestamp())
         self.owing = try reader.readNodes(field: "owing", limit: CatalogLimits.nodesPerChunk)
         self.leaving = try reader.readNodes(field: "leaving", limit: CatalogLimits.nodesPerChunk)
@@ -131,7 +131,7 @@ extension PlacedChunk: WireMessage {
         writer.writeNodes(self.homes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let key = try ChunkKey(from: &reader)
         let at = reader.offset
         let homes = try reader.readNodes(field: "homes", limit: CatalogLimits.homesPerChunk)

@@ -136,7 +136,7 @@ extension ChunkKey: WireMessage {
         writer.write(self.name)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(slot: Slot(rawValue: try reader.read()), name: try ChunkName(from: &reader))
     }
 }
@@ -158,7 +158,7 @@ extension ChunkRow: WireMessage {
         writer.writeOptionalMessage(self.fingerprint)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard [Self.formatVersion, Self.versionWithExceptions].contains(version) else {
             throw .unknownVersion(Int(version))
@@ -191,7 +191,7 @@ extension ChunkLife: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .referenced(try reader.read())
@@ -212,7 +212,7 @@ extension ChunkLife.Unreferenced: WireMessage {
         writer.write(self.time)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(index: LogIndex(try reader.read()), time: try reader.readTimestamp())
     }
 }
@@ -226,7 +226,7 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func readNodes(field: String, limit: Int) throws(FormatFault) -> [NodeID] {
+    mutating func readNodes(field: String, limit: Int) throws(FormatError) -> [NodeID] {
         let count = Int(try self.read(UInt8.self))
         guard count <= limit else { throw .tooLarge(field: field, size: count, limit: limit) }
         var nodes: [NodeID] = []

@@ -9,7 +9,7 @@ enum ChunkRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let name = try CatalogKeys.chunk(ofKey: key)
         let chunk = try ChunkRow(decoding: value)
         return SlotRowTraces(index: chunk.traces(of: name), repairs: RepairCount(chunk))

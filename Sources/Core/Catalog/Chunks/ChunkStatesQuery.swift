@@ -16,7 +16,7 @@ package struct ChunkStatesQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[ChunkState]> {
+    ) throws(StoreError) -> QueryResult<[ChunkState]> {
         var states: [ChunkState] = []
         states.reserveCapacity(self.chunks.count)
         for key in self.chunks { states.append(try view.state(of: key)) }
@@ -29,7 +29,7 @@ package struct ChunkStatesQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [ChunkState] {
+    ) throws(FormatError) -> [ChunkState] {
         try reader.readMessages(field: "chunks", limit: CatalogLimits.chunksPerSweep)
     }
 }
@@ -39,7 +39,7 @@ extension ChunkStatesQuery: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try reader.readChunkKeys())
     }
 }

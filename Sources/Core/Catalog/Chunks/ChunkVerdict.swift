@@ -27,13 +27,13 @@ package enum ChunkVerdict: UInt8, Sendable {
 }
 
 extension ByteReader {
-    mutating func readChunkKeys() throws(FormatFault) -> [ChunkKey] {
+    mutating func readChunkKeys() throws(FormatError) -> [ChunkKey] {
         try self.readMessages(field: "chunks", limit: CatalogLimits.chunksPerSweep)
     }
 
-    mutating func readVerdicts() throws(FormatFault) -> [ChunkVerdict] {
+    mutating func readVerdicts() throws(FormatError) -> [ChunkVerdict] {
         try self.readArray(field: "verdicts", limit: CatalogLimits.chunksPerSweep) {
-            (reader) throws(FormatFault) in
+            (reader) throws(FormatError) in
             let at = reader.offset
             guard let verdict = ChunkVerdict(rawValue: try reader.read()) else {
                 throw .invalid(field: "verdict", offset: at)

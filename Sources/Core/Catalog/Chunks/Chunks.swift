@@ -13,7 +13,7 @@ struct Chunks {
     /// Must be called before anything is written.
     func condemnedChunk(
         in content: ObjectContent, of slot: Slot
-    ) throws(StoreFault) -> ChunkName? {
+    ) throws(StoreError) -> ChunkName? {
         guard case .chunks(let chunks) = content.manifest else { return nil }
         let mayBeNew = self.isRecent(content.oldestSealed)
         var shared = content.deduplication.shared[...]
@@ -43,7 +43,7 @@ struct Chunks {
 
     /// Adds a reference to each chunk. Later uploads can find chunks with a fingerprint by their
     /// content.
-    func retain(_ content: ObjectContent, in slot: Slot) throws(StoreFault) {
+    func retain(_ content: ObjectContent, in slot: Slot) throws(StoreError) {
         guard case .chunks(let chunks) = content.manifest else { return }
         var entries = content.deduplication.entries[...]
         for (place, chunk) in chunks.enumerated() {
@@ -60,7 +60,7 @@ struct Chunks {
     private func retain(
         _ chunk: ChunkReference, in slot: Slot, placedBy layout: LayoutVersion,
         _ fingerprint: ChunkFingerprint?
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot) else {
             var row = ChunkRow(
@@ -99,7 +99,7 @@ struct Chunks {
     }
 
     /// Removes the chunk from the index by content. This is required before it is condemned.
-    func removeFingerprint(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreFault) {
+    func removeFingerprint(of key: ChunkKey, _ row: inout ChunkRow) throws(StoreError) {
         guard let fingerprint = row.fingerprint else { return }
         row.fingerprint = nil
         let place = CatalogKeys.fingerprint(fingerprint, in: key.slot)
@@ -113,7 +113,7 @@ struct Chunks {
     /// Does nothing if the chunk has no references: a wrong count must not stop all voters of a
     /// group at the same entry, and again at each replay. The reference audit finds such counts and
     /// corrects them.
-    func release(_ chunk: ChunkReference, in slot: Slot) throws(StoreFault) {
+    func release(_ chunk: ChunkReference, in slot: Slot) throws(StoreError) {
         let key = ChunkKey(slot: slot, name: chunk.name)
         guard let before = try self.entry.view.chunk(chunk.name, in: slot), before.references > 0
         else { return }
@@ -132,7 +132,7 @@ struct Chunks {
 
     /// Writes or deletes a chunk's row, and updates what is derived from it: the queues, the
     /// instructions for nodes, and the ledger.
-    func setRow(of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?) throws(StoreFault) {
+    func setRow(of key: ChunkKey, to row: ChunkRow?, from before: ChunkRow?) throws(StoreError) {
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
         let place = CatalogKeys.chunk(key.name, in: key.slot)
         if let row { entry.put(rows, place, row.row) } else { entry.delete(rows, place) }
@@ -147,8 +147,8 @@ struct Chunks {
     /// it owns.
     func decide(
         _ chunks: [ChunkKey],
-        _ verdict: (_ position: Int, ChunkKey) throws(StoreFault) -> ChunkVerdict
-    ) throws(StoreFault) -> [ChunkVerdict] {
+        _ verdict: (_ position: Int, ChunkKey) throws(StoreError) -> ChunkVerdict
+    ) throws(StoreError) -> [ChunkVerdict] {
         var verdicts: [ChunkVerdict] = []
         verdicts.reserveCapacity(chunks.count)
         for (position, key) in chunks.enumerated() {
@@ -164,7 +164,7 @@ struct Chunks {
     // The ledger.
 
     /// Adds the repairs that some chunks need to the ledger, or subtracts them.
-    func countRepairs(_ count: RepairCount, isAdded: Bool) throws(StoreFault) {
+    func countRepairs(_ count: RepairCount, isAdded: Bool) throws(StoreError) {
         guard count != RepairCount() else { return }
         var ledger = try self.entry.repairLedger()
         if isAdded { ledger.count += count } else { ledger.count -= count }
@@ -173,7 +173,7 @@ struct Chunks {
 
     /// Makes the leader compare all chunks with the layout. The group has adopted chunks that were
     /// compared with the layout of another group, or with none.
-    func requestWalk() throws(StoreFault) {
+    func requestWalk() throws(StoreError) {
         var ledger = try self.entry.repairLedger()
         ledger.walkWantedFrom = self.entry.position.index
         self.entry.setRepairLedger(ledger)
@@ -182,7 +182,7 @@ struct Chunks {
     /// Asks a node for proof of its copy.
     func requestProof(
         of key: ChunkKey, from node: NodeID, _ before: ChunkRow
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         var row = before
         row.holders.removeAll { $0 == node }
         var repair = before.repair ?? ChunkRepair(since: self.entry.now)
@@ -211,7 +211,7 @@ package enum ChunkOutcome: CommandOutcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         guard try reader.read(UInt8.self) == 129 else { throw reader.unknownOutcome }
         self = .chunks(try reader.readVerdicts())
     }

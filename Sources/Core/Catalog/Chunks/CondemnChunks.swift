@@ -25,16 +25,16 @@ package struct CondemnChunks: Command {
     /// A store condemns only its own copies.
     package var proposer: CommandProposer { self.holder.map { .node($0) } ?? .leader }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let holder = self.holder else { return try self.condemn(key, in: entry) }
                 return try self.condemn(key, heldBy: holder, in: entry)
             })
     }
 
     /// Condemns a chunk whose last reference was removed.
-    private func condemn(_ key: ChunkKey, in entry: OpenEntry) throws(StoreFault) -> ChunkVerdict {
+    private func condemn(_ key: ChunkKey, in entry: OpenEntry) throws(StoreError) -> ChunkVerdict {
         guard let before = try entry.view.chunk(key.name, in: key.slot) else { return .absent }
         switch before.life {
         case .referenced: return .referenced
@@ -52,7 +52,7 @@ package struct CondemnChunks: Command {
     /// will be told to delete its copy too.
     private func condemn(
         _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
-    ) throws(StoreFault) -> ChunkVerdict {
+    ) throws(StoreError) -> ChunkVerdict {
         guard let before = try entry.view.chunk(key.name, in: key.slot) else {
             return try self.condemnUnknown(key, heldBy: holder, in: entry)
         }
@@ -79,7 +79,7 @@ package struct CondemnChunks: Command {
     /// rows, because it adopts the slot only after it has imported them.
     private func condemnUnknown(
         _ key: ChunkKey, heldBy holder: NodeID, in entry: OpenEntry
-    ) throws(StoreFault) -> ChunkVerdict {
+    ) throws(StoreError) -> ChunkVerdict {
         let since = ChunkLife.Unreferenced(index: entry.position.index, time: entry.now)
         let row = ChunkRow(life: .condemned(since), sealedLength: 0, holders: [holder])
         try entry.chunks.setRow(of: key, to: row, from: nil)
@@ -91,7 +91,7 @@ package struct CondemnChunks: Command {
     /// asks the store to prove this one.
     private func addHolder(
         _ holder: NodeID, ofLiving key: ChunkKey, _ before: ChunkRow, in entry: OpenEntry
-    ) throws(StoreFault) -> ChunkVerdict {
+    ) throws(StoreError) -> ChunkVerdict {
         let isRescue = before.holders.isEmpty && before.repair != nil
         let isSettled = !before.holders.isEmpty && before.repair == nil
         guard !before.nodes.contains(holder), isRescue || isSettled else {
@@ -118,8 +118,8 @@ extension CondemnChunks: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        let holder = try reader.readOptional { (reader) throws(FormatFault) in
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let holder = try reader.readOptional { (reader) throws(FormatError) in
             NodeID(try reader.read())
         }
         self.init(holder: holder, chunks: try reader.readChunkKeys())

@@ -23,9 +23,9 @@ package struct ConfirmCopies: Command {
 
     package var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot),
                     before.isLiving, var repair = before.repair, repair.owing.contains(self.node),
                     !repair.leaving.contains(self.node)
@@ -43,7 +43,7 @@ package struct ConfirmCopies: Command {
             })
     }
 
-    private func countCopy(sealedLength: UInt32, in entry: OpenEntry) throws(StoreFault) {
+    private func countCopy(sealedLength: UInt32, in entry: OpenEntry) throws(StoreError) {
         var ledger = try entry.repairLedger()
         ledger.copiesMade += 1
         ledger.bytesMade += UInt64(sealedLength)
@@ -58,7 +58,7 @@ extension ConfirmCopies: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             node: NodeID(try reader.read()), asOf: LogIndex(try reader.read()),
             chunks: try reader.readChunkKeys())

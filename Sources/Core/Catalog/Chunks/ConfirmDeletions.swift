@@ -20,9 +20,9 @@ package struct ConfirmDeletions: Command {
 
     package var proposer: CommandProposer { .node(self.node) }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .done
                 }
@@ -45,7 +45,7 @@ extension ConfirmDeletions: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(node: NodeID(try reader.read()), chunks: try reader.readChunkKeys())
     }
 }

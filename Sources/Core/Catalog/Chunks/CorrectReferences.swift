@@ -34,16 +34,16 @@ package struct CorrectReferences: Command {
 
     package typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 try self.apply(self.chunks[position], to: key, in: entry)
             })
     }
 
     private func apply(
         _ correction: Correction, to key: ChunkKey, in entry: OpenEntry
-    ) throws(StoreFault) -> ChunkVerdict {
+    ) throws(StoreError) -> ChunkVerdict {
         let before = try entry.view.chunk(key.name, in: key.slot)
         var row = before ?? Self.unknownRow(sealedLength: correction.sealedLength, at: entry.now)
         guard row.corrected <= self.asOf else { return .outdated }
@@ -86,7 +86,7 @@ extension CorrectReferences: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             asOf: LogIndex(try reader.read()),
             chunks: try reader.readMessages(
@@ -101,7 +101,7 @@ extension CorrectReferences.Correction: WireMessage {
         writer.write(self.sealedLength)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             key: try ChunkKey(from: &reader), delta: try reader.read(),
             sealedLength: try reader.read())

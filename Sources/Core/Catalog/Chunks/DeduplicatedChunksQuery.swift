@@ -21,7 +21,7 @@ package struct DeduplicatedChunksQuery: Query {
     /// One chunk for each fingerprint. Nil if there is no such chunk.
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[ChunkReference?]> {
+    ) throws(StoreError) -> QueryResult<[ChunkReference?]> {
         var chunks: [ChunkReference?] = []
         for fingerprint in self.fingerprints {
             chunks.append(try view.chunk(fingerprint, in: self.bucket.slot))
@@ -35,9 +35,9 @@ package struct DeduplicatedChunksQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [ChunkReference?] {
+    ) throws(FormatError) -> [ChunkReference?] {
         try reader.readArray(field: "chunks", limit: CatalogLimits.fingerprintsPerQuery) {
-            (reader) throws(FormatFault) in try reader.readOptionalMessage(ChunkReference.self)
+            (reader) throws(FormatError) in try reader.readOptionalMessage(ChunkReference.self)
         }
     }
 }
@@ -48,7 +48,7 @@ extension DeduplicatedChunksQuery: WireMessage {
         writer.writeMessages(self.fingerprints)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(
             try reader.readMessages(

@@ -61,7 +61,7 @@ package struct Deduplication: Equatable, Sendable {
 extension ChunkFingerprint: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeRaw(self.bytes) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = Array(try reader.readRaw(Self.sizeBytes))
     }
 }
@@ -75,15 +75,15 @@ extension Deduplication: WireMessage {
         writer.writeArray(self.shared) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let entries = try reader.readArray(
             field: "fingerprints", limit: CatalogLimits.chunksPerRow
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             Entry(position: try reader.read(), fingerprint: try ChunkFingerprint(from: &reader))
         }
         let shared = try reader.readArray(
             field: "shared chunks", limit: CatalogLimits.chunksPerRow
-        ) { (reader) throws(FormatFault) in try reader.read(UInt16.self) }
+        ) { (reader) throws(FormatError) in try reader.read(UInt16.self) }
         self.init(entries: entries, shared: shared)
     }
 }

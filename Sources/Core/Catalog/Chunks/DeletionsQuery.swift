@@ -15,7 +15,7 @@ package struct DeletionsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<DeletionPage> {
+    ) throws(StoreError) -> QueryResult<DeletionPage> {
         .found(try view.deletions(self.list))
     }
 }
@@ -25,7 +25,7 @@ extension DeletionsQuery: WireMessage {
         writer.write(self.list)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListDeletions(from: &reader))
     }
 }

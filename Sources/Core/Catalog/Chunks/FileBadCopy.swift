@@ -20,9 +20,9 @@ package struct FileBadCopy: Command {
 
     package var slot: Slot? { self.chunk.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide([self.chunk]) { (_, key) throws(StoreFault) in
+            try entry.chunks.decide([self.chunk]) { (_, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
@@ -39,7 +39,7 @@ extension FileBadCopy: WireMessage {
         writer.write(self.node.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(chunk: try ChunkKey(from: &reader), node: NodeID(try reader.read()))
     }
 }

@@ -20,7 +20,7 @@ package struct FollowLayout: Command {
 
     package typealias Outcome = LayoutOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var ledger = try entry.repairLedger()
         guard self.layout >= ledger.layout else { return .layoutChanged(current: ledger.layout) }
         if self.layout > ledger.layout {
@@ -40,10 +40,10 @@ extension FollowLayout: WireMessage {
         writer.writeOptional(self.walkedFrom) { $0.write($1.rawValue) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             layout: LayoutVersion(try reader.read()),
-            walkedFrom: try reader.readOptional { (reader) throws(FormatFault) in
+            walkedFrom: try reader.readOptional { (reader) throws(FormatError) in
                 LogIndex(try reader.read())
             })
     }

@@ -13,9 +13,9 @@ package struct ForgetChunks: Command {
 
     package typealias Outcome = ChunkOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .chunks(
-            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks) { (_, key) throws(StoreError) in
                 guard let row = try entry.view.chunk(key.name, in: key.slot) else { return .done }
                 guard case .deleted(let time) = row.life else { return .notCondemned }
                 guard entry.now - time >= CatalogLimits.tombstoneLifetime else { return .tooEarly }
@@ -28,7 +28,7 @@ package struct ForgetChunks: Command {
 extension ForgetChunks: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.chunks) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try reader.readChunkKeys())
     }
 }

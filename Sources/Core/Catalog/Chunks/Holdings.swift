@@ -37,7 +37,7 @@ extension ListHoldings: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             node: NodeID(try reader.read()), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.chunksPerSweep))
@@ -50,7 +50,7 @@ extension HoldingsPage: WireMessage {
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(chunks: try reader.readChunkKeys(), next: try reader.readOptionalMessage())
     }
 }

@@ -15,7 +15,7 @@ package struct HoldingsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<HoldingsPage> {
+    ) throws(StoreError) -> QueryResult<HoldingsPage> {
         .found(try view.holdings(self.list))
     }
 }
@@ -25,7 +25,7 @@ extension HoldingsQuery: WireMessage {
         writer.write(self.list)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListHoldings(from: &reader))
     }
 }

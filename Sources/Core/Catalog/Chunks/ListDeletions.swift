@@ -51,7 +51,7 @@ extension ListDeletions: WireMessage {
         writer.write(self.isDiskFull)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let node = NodeID(try reader.read())
         let after = try reader.readOptionalMessage(ChunkKey.self)
         let at = reader.offset
@@ -72,7 +72,7 @@ extension DeletionPage: WireMessage {
         writer.write(self.owesCopies)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             chunks: try reader.readChunkKeys(), next: try reader.readOptionalMessage(),
             owesCopies: try reader.readBool(field: "owes copies"))
@@ -88,7 +88,7 @@ extension ChunkState: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .slotNotOwned

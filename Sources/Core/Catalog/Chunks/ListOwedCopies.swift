@@ -77,7 +77,7 @@ extension OwedPlace: WireMessage {
         writer.write(self.key)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(copyCount: try reader.read(), key: try ChunkKey(from: &reader))
     }
 }
@@ -89,7 +89,7 @@ extension ListOwedCopies: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             node: NodeID(try reader.read()), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.chunksPerSweep))
@@ -103,7 +103,7 @@ extension OwedCopy: WireMessage {
         writer.writeNodes(self.sources)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             key: try ChunkKey(from: &reader), sealedLength: try reader.read(),
             sources: try reader.readNodes(field: "sources", limit: CatalogLimits.nodesPerChunk))
@@ -117,7 +117,7 @@ extension OwedCopyPage: WireMessage {
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             asOf: LogIndex(try reader.read()),
             copies: try reader.readMessages(

@@ -15,7 +15,7 @@ package struct OwedCopiesQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<OwedCopyPage> {
+    ) throws(StoreError) -> QueryResult<OwedCopyPage> {
         .found(try view.owedCopies(self.list))
     }
 }
@@ -25,7 +25,7 @@ extension OwedCopiesQuery: WireMessage {
         writer.write(self.list)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListOwedCopies(from: &reader))
     }
 }

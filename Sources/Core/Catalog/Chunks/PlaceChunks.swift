@@ -29,11 +29,11 @@ package struct PlaceChunks: Command {
         case layoutChanged(current: LayoutVersion)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let layout = try entry.repairLedger().layout
         guard self.layout == layout else { return .layoutChanged(current: layout) }
         return .chunks(
-            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreFault) in
+            try entry.chunks.decide(self.chunks.map(\.key)) { (position, key) throws(StoreError) in
                 guard let before = try entry.view.chunk(key.name, in: key.slot) else {
                     return .absent
                 }
@@ -56,11 +56,11 @@ extension PlaceChunks: WireMessage {
         writer.writeMessages(self.chunks)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             layout: LayoutVersion(try reader.read()),
             uncounted: try reader.readArray(field: "nodes", limit: CatalogLimits.nodes) {
-                (reader) throws(FormatFault) in NodeID(try reader.read())
+                (reader) throws(FormatError) in NodeID(try reader.read())
             },
             chunks: try reader.readMessages(
                 field: "chunks", limit: CatalogLimits.chunksPerSweep))
@@ -75,7 +75,7 @@ extension PlaceChunks.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 129: self = .chunks(try reader.readVerdicts())
         case 71: self = .layoutChanged(current: LayoutVersion(try reader.read()))

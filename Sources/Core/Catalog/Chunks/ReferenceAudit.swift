@@ -22,7 +22,7 @@ package struct ReferenceWalk: Sendable {
         /// The slot of the last row.
         private var known: (slot: Slot, isOwned: Bool)?
 
-        mutating func contains(_ slot: Slot, by view: CatalogView) throws(StoreFault) -> Bool {
+        mutating func contains(_ slot: Slot, by view: CatalogView) throws(StoreError) -> Bool {
             if let known, known.slot == slot { return known.isOwned }
             var isOwned = false
             if case .owned = try view.ownership(of: slot) { isOwned = true }
@@ -41,14 +41,14 @@ package struct ReferenceWalk: Sendable {
     /// Reads the next rows, at most `limit`. Blocking.
     package mutating func step(
         over view: CatalogView, limit: Int, into count: inout some ReferenceCounting
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         switch self.stage {
         case .manifests(let next):
             var owned = self.owned
             defer { self.owned = owned }
             let last = try Self.walk(
                 view, CatalogFamilies.manifests, KeyRange(start: next, end: nil), limit
-            ) { (pair) throws(StoreFault) in
+            ) { (pair) throws(StoreError) in
                 let (slot, row) = try Self.manifestRow(pair)
                 guard try owned.contains(slot, by: view) else { return }
                 for chunk in row.chunks { count.name(chunk, in: slot) }
@@ -60,7 +60,7 @@ package struct ReferenceWalk: Sendable {
             var owned = self.owned
             defer { self.owned = owned }
             let last = try Self.walk(view, CatalogFamilies.rows, range, limit) {
-                (pair) throws(StoreFault) in
+                (pair) throws(StoreError) in
                 let (key, row) = try Self.chunkRow(pair)
                 guard try owned.contains(key.slot, by: view) else { return }
                 count.count(key, row)
@@ -73,8 +73,8 @@ package struct ReferenceWalk: Sendable {
     /// Returns the key of the last row, or nil at the end of the range.
     private static func walk(
         _ view: CatalogView, _ family: Family, _ range: KeyRange, _ limit: Int,
-        _ visit: (KeyValue) throws(StoreFault) -> Void
-    ) throws(StoreFault) -> [UInt8]? {
+        _ visit: (KeyValue) throws(StoreError) -> Void
+    ) throws(StoreError) -> [UInt8]? {
         let cursor = view.scan(family, range)
         var last: [UInt8] = []
         for _ in 0..<max(1, limit) {
@@ -87,8 +87,8 @@ package struct ReferenceWalk: Sendable {
 
     private static func manifestRow(
         _ pair: KeyValue
-    ) throws(StoreFault) -> (Slot, ManifestRow) {
-        do throws(FormatFault) {
+    ) throws(StoreError) -> (Slot, ManifestRow) {
+        do throws(FormatError) {
             var reader = KeyReader(pair.key)
             let slot = Slot(rawValue: try reader.read())
             return (slot, try ManifestRow(decoding: pair.value))
@@ -97,8 +97,8 @@ package struct ReferenceWalk: Sendable {
         }
     }
 
-    private static func chunkRow(_ pair: KeyValue) throws(StoreFault) -> (ChunkKey, ChunkRow) {
-        do throws(FormatFault) {
+    private static func chunkRow(_ pair: KeyValue) throws(StoreError) -> (ChunkKey, ChunkRow) {
+        do throws(FormatError) {
             return (
                 try CatalogKeys.chunk(ofKey: pair.key), try ChunkRow(decoding: pair.value)
             )
@@ -165,7 +165,7 @@ package struct ReferenceSums: ReferenceCounting, Equatable, Sendable {
 
 /// A part of all chunks: those for which the hash of the name begins with these bits.
 package struct ReferencePart: Equatable, Sendable {
-    package static let mostBits = 20
+    package static let maxBits = 20
 
     package let bits: Int
     package let value: UInt32
@@ -181,7 +181,7 @@ package struct ReferencePart: Equatable, Sendable {
 
     /// The first sixteenth of this part. Nil if it would be smaller than parts can be.
     package var narrowed: ReferencePart? {
-        guard self.bits + 4 <= Self.mostBits else { return nil }
+        guard self.bits + 4 <= Self.maxBits else { return nil }
         return ReferencePart(bits: self.bits + 4, value: self.value << 4)
     }
 }

@@ -81,11 +81,11 @@ extension RepairLedger: WireMessage {
         writer.write(self.bytesMade)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init()
         self.layout = LayoutVersion(try reader.read())
-        self.walkWantedFrom = try reader.readOptional { (reader) throws(FormatFault) in
+        self.walkWantedFrom = try reader.readOptional { (reader) throws(FormatError) in
             LogIndex(try reader.read())
         }
         self.count = try RepairCount(from: &reader)
@@ -103,7 +103,7 @@ extension RepairCount: WireMessage {
         writer.write(self.chunksWithoutCopy)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.chunksUnplaced = try reader.read()
         self.copiesOwed = try reader.read()
         self.bytesOwed = try reader.read()

@@ -11,7 +11,7 @@ package struct RepairLedgerQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<RepairReport> {
+    ) throws(StoreError) -> QueryResult<RepairReport> {
         .found(RepairReport(try view.repairLedger(), lackingSince: try view.lackingSince()))
     }
 }
@@ -20,7 +20,7 @@ extension RepairLedgerQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }
@@ -43,10 +43,10 @@ extension RepairReport: WireMessage {
         writer.writeOptional(self.lackingSince) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try RepairLedger(from: &reader),
-            lackingSince: try reader.readOptional { (reader) throws(FormatFault) in
+            lackingSince: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             })
     }

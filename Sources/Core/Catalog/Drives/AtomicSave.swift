@@ -35,7 +35,7 @@ struct AtomicSave {
     /// - Returns: `nil` if the move replaces no file. Then nothing has changed.
     func replace(
         _ place: FoundPath, with source: Item, by subject: Subject
-    ) throws(StoreFault) -> DriveOutcome? {
+    ) throws(StoreError) -> DriveOutcome? {
         let (tree, entry) = (self.tree, self.tree.entry)
         guard let file = source.file, place.item?.number != source.number,
             place.item != nil || !tree.drive.backups.isEmpty
@@ -61,7 +61,7 @@ struct AtomicSave {
             tree.takeOut(source, of: folders)
             try tree.purge(source)
         } else {
-            try tree.delete(source, in: folders, by: subject.person)
+            try tree.delete(source, in: folders, by: subject.user)
         }
         try entry.audit(
             isTemporary ? .moved : .deleted, by: subject, item: source.number,
@@ -73,7 +73,7 @@ struct AtomicSave {
     ///
     /// Content that has been current for a day counts as history. Otherwise two moves would turn
     /// it into a short-lived version, which the next saves evict.
-    private func isTemporary(_ item: Item) throws(StoreFault) -> Bool {
+    private func isTemporary(_ item: Item) throws(StoreError) -> Bool {
         let tree = self.tree
         let links = KeyRange(prefix: CatalogKeys.links(to: DriveItem(item.number, in: tree.name)))
         guard let file = item.file, file.isShortLived(at: tree.entry.now),
@@ -110,7 +110,7 @@ struct AtomicSave {
     /// - Returns: The place with the original in it, or `nil` if nothing has changed.
     func reclaim(
         _ place: FoundPath, for source: Item? = nil, by subject: Subject
-    ) throws(StoreFault) -> FoundPath? {
+    ) throws(StoreError) -> FoundPath? {
         let (tree, entry) = (self.tree, self.tree.entry)
         guard !tree.drive.backups.isEmpty, place.missing.count == 1, let name = place.missing.first
         else { return nil }
@@ -118,7 +118,7 @@ struct AtomicSave {
         for backup in tree.drive.backups where backup.formerName?.key == name.key {
             guard backup.item != source?.number, let original = try tree.view.item(backup.item),
                 original.isPresent, original.folder == place.folders.last?.number,
-                original.updated == backup.time, original.updatedBy == subject.person,
+                original.updated == backup.time, original.updatedBy == subject.user,
                 let file = original.file,
                 try tree.refusal(of: subject, as: .editor, on: place.folders) == nil,
                 try tree.allowance.admits(original.bytes)
@@ -126,13 +126,13 @@ struct AtomicSave {
             tree.takeOut(original, of: place.folders)
             var renamed = original
             renamed.name = name
-            renamed.change(by: subject.person, entry)
+            renamed.change(by: subject.user, entry)
             try tree.write(renamed, from: original)
             let path = ItemPath(from: original.number)
             let folders = tree.mark(
                 try tree.view.find(path).folders, FolderDifference(of: renamed, isAdded: true))
             try entry.manifests.retain(file.head.manifest, in: tree.name)
-            let copy = try tree.create(original.name, in: folders, by: subject.person, .file(file))
+            let copy = try tree.create(original.name, in: folders, by: subject.user, .file(file))
             tree.drive.backups.removeAll { $0.item == original.number }
             self.track(copy.item, formerName: nil)
             return try tree.view.find(path)
@@ -169,7 +169,7 @@ extension AtomicSave.Backup: WireMessage {
         writer.write(self.time)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             item: ItemNumber(rawValue: try reader.read()),
             formerName: try reader.readOptionalMessage(), time: try reader.readTimestamp())

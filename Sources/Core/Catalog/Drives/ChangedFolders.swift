@@ -25,14 +25,14 @@ final class ChangedFolders {
     init(countingAgainst meter: MeteredReader) { self.meter = meter }
 
     /// A cached folder, which costs as much of the budget as its row.
-    func folder(at key: [UInt8]) throws(StoreFault) -> Item? {
+    func folder(at key: [UInt8]) throws(StoreError) -> Item? {
         guard let folder = self.folders[key] else { return nil }
         try self.meter.countRow()
         return folder.now
     }
 
     /// A cached folder that isn't deleted. It costs two rows, like the lookup that it replaces.
-    func presentFolder(_ number: ItemNumber) throws(StoreFault) -> Item? {
+    func presentFolder(_ number: ItemNumber) throws(StoreError) -> Item? {
         guard let key = self.keys[number], let folder = self.folders[key]?.now,
             folder.number == number, folder.isPresent
         else { return nil }

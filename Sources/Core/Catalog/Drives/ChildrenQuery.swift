@@ -28,7 +28,7 @@ package struct ChildrenQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<FolderPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FolderPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.folder)
@@ -62,7 +62,7 @@ package struct FolderPage: Equatable, Sendable {
     package let folder: LocatedItem
     package fileprivate(set) var children: [Item] = []
     package fileprivate(set) var hasMore = false
-    /// Of the children on which the person has a stronger role than on the folder.
+    /// Of the children on which the user has a stronger role than on the folder.
     fileprivate var roles: [ItemNumber: DriveRole] = [:]
 
     package func role(on child: Item) -> DriveRole { self.roles[child.number] ?? self.folder.role }
@@ -77,11 +77,11 @@ extension ChildrenQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let folder = try ItemPath(from: &reader)
-        let after = try reader.readOptional { (reader) throws(FormatFault) in
+        let after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
                     field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
@@ -109,7 +109,7 @@ extension FolderPage: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(folder: try LocatedItem(from: &reader))
         self.children = try reader.readMessages(field: "items", limit: CatalogLimits.itemPage)
         let at = reader.offset
@@ -120,7 +120,7 @@ extension FolderPage: WireMessage {
         self.hasMore = bits & Self.hasMoreBit != 0
         guard bits & Self.hasRolesBit != 0 else { return }
         let roles = try reader.readArray(field: "roles", limit: CatalogLimits.itemPage) {
-            (reader) throws(FormatFault) in
+            (reader) throws(FormatError) in
             (ItemNumber(rawValue: try reader.read()), try DriveRole(from: &reader))
         }
         self.roles = Dictionary(roles) { $1 }

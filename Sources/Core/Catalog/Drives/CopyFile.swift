@@ -40,7 +40,7 @@ package struct CopyFile: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let source = try tree.view.find(self.source)
         guard let item = source.item, source.isPresent,
@@ -66,7 +66,7 @@ package struct CopyFile: DriveCommand {
 
     private func refusal(
         for target: FoundPath, _ size: UInt64, _ tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: target.items) {
             return refusal
         }
@@ -92,7 +92,7 @@ extension ObjectHead {
     ) -> ObjectHead {
         ObjectHead(
             version: version, manifest: self.manifest, isInline: self.isInline,
-            sealedFor: self.sealedFor, size: self.size, modified: time, entityTag: self.entityTag,
+            sealedFor: self.sealedFor, size: self.size, modified: time, etag: self.etag,
             sha256: self.sha256, checksums: self.checksums,
             attributes: attributes ?? self.attributes)
     }
@@ -110,11 +110,11 @@ extension CopyFile: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let source = try ItemPath(from: &reader)
-        let version = try reader.readOptional { (reader) throws(FormatFault) in
+        let version = try reader.readOptional { (reader) throws(FormatError) in
             VersionID(rawValue: try reader.read())
         }
         self.init(

@@ -8,14 +8,14 @@ package struct CreateDrive: Command {
         tag: 78, scope: .dataGroups, proposer: .operator, mayRepeat: true, grows: true)
 
     package let drive: BucketName
-    package let team: PersonName
+    package let team: UserName
     /// The drive's own key, sealed under the master key.
     package let wrappedKey: [UInt8]
     /// Nil: none.
     package let quotaBytes: UInt64?
 
     package init(
-        _ drive: BucketName, of team: PersonName, wrappedKey: [UInt8], quotaBytes: UInt64?
+        _ drive: BucketName, of team: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?
     ) {
         self.drive = drive
         self.team = team
@@ -25,7 +25,7 @@ package struct CreateDrive: Command {
 
     package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
         case driveCreated = 88
-        /// A person, a team, a drive or a bucket has the name.
+        /// A user, a team, a drive or a bucket has the name.
         case nameTaken = 49
         case wrongMasterKey = 192
         case limitReached = 5
@@ -35,7 +35,7 @@ package struct CreateDrive: Command {
 
     package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let bucket = try entry.anyBucket(self.drive) {
             return bucket.isDrive && bucket.wrappedKey == self.wrappedKey
                 ? .driveCreated : .nameTaken
@@ -48,17 +48,17 @@ package struct CreateDrive: Command {
     }
 }
 
-/// Gives a drive to another person or team, or deletes it with everything in it.
+/// Gives a drive to another user or team, or deletes it with everything in it.
 package struct HandOverDrive: Command {
     package static let rules = CommandRules(
         tag: 79, scope: .dataGroups, proposer: .operator, mayRepeat: true)
 
     package let drive: BucketName
-    package let owner: PersonName
+    package let owner: UserName
     /// Nil: nobody.
-    package let heir: PersonName?
+    package let heir: UserName?
 
-    package init(_ drive: BucketName, from owner: PersonName, to heir: PersonName?) {
+    package init(_ drive: BucketName, from owner: UserName, to heir: UserName?) {
         self.drive = drive
         self.owner = owner
         self.heir = heir
@@ -74,7 +74,7 @@ package struct HandOverDrive: Command {
 
     package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.drive), bucket.isDrive else {
             return .noSuchDrive
         }
@@ -93,13 +93,13 @@ extension CreateDrive: WireMessage {
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
-        let team = try PersonName(from: &reader)
+        let team = try UserName(from: &reader)
         let key = try reader.readBytes(field: "wrapped key", limit: CatalogLimits.wrappedBytes)
         self.init(
             drive, of: team, wrappedKey: Array(key),
-            quotaBytes: try reader.readOptional { (reader) throws(FormatFault) in
+            quotaBytes: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.read()
             })
     }
@@ -112,9 +112,9 @@ extension HandOverDrive: WireMessage {
         writer.writeOptionalMessage(self.heir)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
-        let owner = try PersonName(from: &reader)
+        let owner = try UserName(from: &reader)
         self.init(drive, from: owner, to: try reader.readOptionalMessage())
     }
 }

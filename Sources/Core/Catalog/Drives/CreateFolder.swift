@@ -27,7 +27,7 @@ package struct CreateFolder: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
@@ -43,7 +43,7 @@ package struct CreateFolder: DriveCommand {
             return .driveRefused(refusal)
         }
         let folders = try tree.createFolders(
-            found.missing, in: found.folders, by: self.subject.person)
+            found.missing, in: found.folders, by: self.subject.user)
         guard let item = folders.last else { brokenInvariant("a folder was made") }
         return try tree.changed(item, in: folders.dropLast(), for: self.subject, as: .created)
     }
@@ -57,7 +57,7 @@ extension CreateFolder: WireMessage {
         writer.write(self.makesFolders)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)

@@ -35,7 +35,7 @@ package struct DeleteFileVersions: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         guard let item = found.item,
@@ -84,7 +84,7 @@ extension DeleteFileVersions: WireMessage {
         writer.write(self.versions.upperBound.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
@@ -108,12 +108,12 @@ extension DeleteFileVersions.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 221:
             self = .fileVersionsDeleted(
                 count: try reader.read(),
-                next: try reader.readOptional { (reader) throws(FormatFault) in
+                next: try reader.readOptional { (reader) throws(FormatError) in
                     VersionID(rawValue: try reader.read())
                 })
         case 85:

@@ -32,7 +32,7 @@ package struct DeleteItem: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         guard let item = found.item, found.isPresent else { return .driveRefused(.noSuchItem) }
@@ -52,7 +52,7 @@ package struct DeleteItem: DriveCommand {
             top = folder
             folders.removeLast()
         }
-        let deleted = try tree.delete(top, in: folders, by: self.subject.person)
+        let deleted = try tree.delete(top, in: folders, by: self.subject.user)
         if tree.atomicSave.isRedundantBackup(top) { tree.markPurged(deleted) }
         return try tree.changed(deleted, in: folders, for: self.subject, as: .deleted)
     }
@@ -83,11 +83,11 @@ extension Item {
 }
 
 extension DriveTree {
-    /// Why a person may not take an item out of its folder; nil: they may. Who got a right on the item alone
+    /// Why a user may not take an item out of its folder; nil: they may. Who got a right on the item alone
     /// can change it, but not the folder.
     func refusal(
         toTake item: Item, from folders: [Item], by subject: Subject
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         guard let access = try self.access(of: subject, to: folders) else {
             return try self.access(of: subject, to: [item]) == nil ? .noSuchItem : .forbidden
         }
@@ -100,11 +100,11 @@ extension DriveTree {
 
     /// Moves an item to the trash of its folder.
     @discardableResult
-    func delete(_ item: Item, in folders: [Item], by person: PersonName) throws(StoreFault) -> Item
+    func delete(_ item: Item, in folders: [Item], by user: UserName) throws(StoreError) -> Item
     {
         self.takeOut(item, of: folders)
         var deleted = item
-        deleted.state = .deleted(at: self.entry.now, by: person)
+        deleted.state = .deleted(at: self.entry.now, by: user)
         deleted.note(self.entry.version)
         try self.write(deleted, from: item)
         self.drive.trashBytes = self.drive.trashBytes.adding(Int64(clamping: item.bytes))
@@ -122,7 +122,7 @@ extension DeleteItem: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
@@ -134,7 +134,7 @@ extension DeleteItem: WireMessage {
 }
 
 extension ExpectedItem {
-    fileprivate init(from reader: inout ByteReader) throws(FormatFault) {
+    fileprivate init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let item = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "expected item", offset: at)

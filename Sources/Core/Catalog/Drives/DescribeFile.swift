@@ -32,7 +32,7 @@ package struct DescribeFile: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
@@ -47,7 +47,7 @@ package struct DescribeFile: DriveCommand {
         let head = file.head.copied(
             as: file.head.version, at: file.head.modified, self.attributes)
         changed.content = .file(StoredFile(head: head, details: details))
-        changed.change(by: self.subject.person, entry)
+        changed.change(by: self.subject.user, entry)
         try tree.write(changed, from: item)
         let folders = tree.mark(found.folders, FolderDifference())
         return try tree.changed(changed, in: folders, for: self.subject, as: .changed)
@@ -64,13 +64,13 @@ extension DescribeFile: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
         self.init(
             path, in: drive, by: subject, attributes: try ObjectAttributes(from: &reader),
-            modifiedNanoseconds: try reader.readOptional { (reader) throws(FormatFault) in
+            modifiedNanoseconds: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.read()
             },
             precondition: try ItemPrecondition(from: &reader))

@@ -50,10 +50,10 @@ extension Drive: WireMessage {
         writer.writeMessages(self.backups)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.formatVersion)
         self.nextItem = ItemNumber(rawValue: try reader.read())
-        self.quotaBytes = try reader.readOptional { (reader) throws(FormatFault) in
+        self.quotaBytes = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
         self.trashBytes = try reader.read()

@@ -6,7 +6,7 @@ internal import Wire
 /// down how far it has come. If the edge dies, another one goes on with it.
 package struct DriveJob: Equatable, Sendable {
     package let id: UInt64
-    package let person: PersonName
+    package let user: UserName
     package let started: Timestamp
     package let source: DriveItem
     /// The last change of the source when the job began. A source that has changed since stays where it is.
@@ -33,12 +33,12 @@ package struct DriveJob: Equatable, Sendable {
     }
 
     package init(
-        _ id: UInt64, of person: PersonName, started: Timestamp, source: DriveItem,
+        _ id: UInt64, of user: UserName, started: Timestamp, source: DriveItem,
         sourceChange: VersionID, target: DriveItem, name: ItemName, isMove: Bool,
         totalItems: UInt64, totalBytes: UInt64
     ) {
         self.id = id
-        self.person = person
+        self.user = user
         self.started = started
         self.source = source
         self.sourceChange = sourceChange
@@ -64,7 +64,7 @@ enum DriveJobRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .driveJob
     static let leavesTraces = true
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try DriveJob(decoding: value).updated + CatalogLimits.jobLifetime
     }
 }
@@ -75,7 +75,7 @@ extension DriveJob: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(Self.formatVersion)
         writer.write(self.id)
-        writer.write(self.person)
+        writer.write(self.user)
         writer.write(self.started)
         writer.write(self.source)
         writer.write(self.sourceChange.rawValue)
@@ -94,10 +94,10 @@ extension DriveJob: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
-            try reader.read(), of: try PersonName(from: &reader),
+            try reader.read(), of: try UserName(from: &reader),
             started: try reader.readTimestamp(), source: try DriveItem(from: &reader),
             sourceChange: VersionID(rawValue: try reader.read()),
             target: try DriveItem(from: &reader), name: try ItemName(from: &reader),

@@ -2,7 +2,7 @@ package import Primitives
 internal import Wire
 
 /// A command that writes items for a user. `WriteRules` checks each write against the user's rights.
-protocol UserCommand: Command {
+protocol SubjectCommand: Command {
     var subject: Subject { get }
 
     /// The outcome of the command if it is rolled back for this reason.
@@ -10,7 +10,7 @@ protocol UserCommand: Command {
 }
 
 /// A command that changes the tree of a drive.
-protocol DriveCommand: UserCommand where Outcome == DriveOutcome {}
+protocol DriveCommand: SubjectCommand where Outcome == DriveOutcome {}
 
 extension DriveCommand {
     func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
@@ -34,7 +34,7 @@ package enum DriveOutcome: CommandOutcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 84: self = .itemChanged(try LocatedItem(from: &reader))
         case 85:
@@ -49,9 +49,9 @@ package enum DriveOutcome: CommandOutcome {
     }
 }
 
-/// Why a drive doesn't change as a person wants. Raw values never change.
+/// Why a drive doesn't change as a user wants. Raw values never change.
 package enum DriveRefusal: UInt8, CaseIterable, Sendable {
-    /// There is no such drive, or the person may not know that there is one.
+    /// There is no such drive, or the user may not know that there is one.
     case noSuchDrive = 1
     /// The same of a file or folder.
     case noSuchItem = 2
@@ -71,7 +71,7 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case notDeleted = 10
     /// The bytes came as an upload that has ended meanwhile.
     case noSuchUpload = 11
-    /// The person may see the item, and not do this.
+    /// The user may see the item, and not do this.
     case forbidden = 12
     /// Whoever owns a drive has every right in it already.
     case isOwner = 13
@@ -82,14 +82,14 @@ package enum DriveRefusal: UInt8, CaseIterable, Sendable {
     case trashFull = 15
 }
 
-/// An item, and where it is, as far as one person may know.
+/// An item, and where it is, as far as one user may know.
 package struct LocatedItem: Equatable, Sendable {
     package let item: Item
     /// Of the drive.
     package let owner: OwnerID
-    /// What the person may do with the item.
+    /// What the user may do with the item.
     package let role: DriveRole
-    /// Where the path begins: at the drive's root, or at the topmost item that the person may see.
+    /// Where the path begins: at the drive's root, or at the topmost item that the user may see.
     package let top: ItemNumber
     /// The folders between `top` and the item, from the top down.
     package let folders: [Folder]
@@ -135,7 +135,7 @@ extension LocatedItem: WireMessage {
         writer.write(self.isPresent)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.item = try Item(from: &reader)
         self.owner = try OwnerID(from: &reader)
         self.role = try DriveRole(from: &reader)
@@ -152,7 +152,7 @@ extension LocatedItem.Folder: WireMessage {
         writer.write(self.isPresent)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),
             isPresent: try reader.readBool())
@@ -197,7 +197,7 @@ extension ItemPrecondition: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 0: self = .none
@@ -221,7 +221,7 @@ package enum MissingFolders: UInt8, CaseIterable, Sendable {
 }
 
 extension MissingFolders {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let folders = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "missing folders", offset: at)

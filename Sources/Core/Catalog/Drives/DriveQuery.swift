@@ -16,7 +16,7 @@ package struct DriveQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<DriveUse> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveUse> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let row = try drive.row(),
             let root = try drive.item(.root)
@@ -47,7 +47,7 @@ extension DriveQuery: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(drive, for: try Subject(from: &reader))
     }
@@ -61,7 +61,7 @@ extension DriveUse: WireMessage {
         writer.write(self.buckets)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             row: try Drive(from: &reader), root: try Item(from: &reader),
             role: try DriveRole(from: &reader), buckets: try BucketCharges(from: &reader))

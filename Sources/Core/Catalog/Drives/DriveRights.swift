@@ -1,7 +1,7 @@
 package import Primitives
 internal import Wire
 
-/// What a person may do with an item and everything below it. Raw values never change.
+/// What a user may do with an item and everything below it. Raw values never change.
 package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
     /// Puts new files into the folder, and sees nothing of it.
     case uploader = 2
@@ -16,10 +16,10 @@ package enum DriveRole: UInt8, CaseIterable, Comparable, Sendable {
     package static func < (a: Self, b: Self) -> Bool { a.strength < b.strength }
 }
 
-/// A role that somebody gave a person on an item.
+/// A role that somebody gave a user on an item.
 package struct Grant: Equatable, Sendable {
     package let role: DriveRole
-    package let grantedBy: PersonName
+    package let grantedBy: UserName
     /// When the user got the role, or an earlier one that let them see the item.
     package let granted: Timestamp
     /// The change number at that time.
@@ -34,25 +34,25 @@ package struct DriveMoment: Equatable, Sendable {
     package let change: VersionID
 }
 
-/// What a person may do with an item, and how much of its surroundings they may see.
+/// What a user may do with an item, and how much of its surroundings they may see.
 struct ItemAccess {
     /// The strongest one.
     private(set) var role: DriveRole
-    /// Whether the person may put new files here. An uploader may, and a viewer may not.
+    /// Whether the user may put new files here. An uploader may, and a viewer may not.
     private(set) var mayAdd: Bool
     /// Of the drive.
     let owner: OwnerID
-    /// The topmost item above it, or the item itself, that the person may see.
+    /// The topmost item above it, or the item itself, that the user may see.
     private(set) var top: ItemNumber
-    /// When the person first could see the item. What was deleted or replaced before stays hidden. Nil for the owner.
+    /// When the user first could see the item. What was deleted or replaced before stays hidden. Nil for the owner.
     private(set) var since: DriveMoment?
 
-    /// In a drive that belongs to the person, or to a team in which the person has this role.
+    /// In a drive that belongs to the user, or to a team in which the user has this role.
     init(_ role: DriveRole = .manager, inDriveOf owner: OwnerID) {
         self.init(role: role, owner: owner, top: .root, since: nil)
     }
 
-    /// Of a person who has just given up the last role on an item.
+    /// Of a user who has just given up the last role on an item.
     static func lost(on item: ItemNumber, ownedBy owner: OwnerID) -> Self {
         Self(role: .viewer, owner: owner, top: item, since: nil)
     }
@@ -88,7 +88,7 @@ struct ItemAccess {
         self.mayAdd = self.mayAdd || grant.role.mayAdd
     }
 
-    /// The next item further down was moved here, where the person sees it.
+    /// The next item further down was moved here, where the user sees it.
     mutating func narrow(to moved: DriveMoment) {
         if let since, moved.change > since.change { self.since = moved }
     }
@@ -111,14 +111,14 @@ struct ItemAccess {
         return access.role >= .viewer || access.mayAdd ? access : nil
     }
 
-    /// Whether the person may see what was deleted or replaced at this time.
+    /// Whether the user may see what was deleted or replaced at this time.
     func reaches(back time: Timestamp) -> Bool { self.since.map { $0.time <= time } ?? true }
 }
 
 extension DriveRole {
     fileprivate var mayAdd: Bool { self == .uploader || self >= .editor }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let role = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "role", offset: at)
@@ -133,7 +133,7 @@ extension DriveMoment: WireMessage {
         writer.write(self.change.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             time: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
     }
@@ -150,10 +150,10 @@ extension Grant: WireMessage {
         writer.write(self.change.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
-            role: try DriveRole(from: &reader), grantedBy: try PersonName(from: &reader),
+            role: try DriveRole(from: &reader), grantedBy: try UserName(from: &reader),
             granted: try reader.readTimestamp(), change: VersionID(rawValue: try reader.read()))
     }
 }

@@ -16,20 +16,20 @@ enum ItemRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let item = try Item(decoding: value)
         let drive = try CatalogKeys.drive(ofRow: key)
         try self.check(key, is: CatalogKeys.item(item.place, in: drive))
         return SlotRowTraces(index: item.index(in: drive))
     }
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try Item(decoding: value).end
     }
 
     static func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let item: Item = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
         try entry.tree(of: try DriveView.name(ofRow: key))?.purge(item)
     }
@@ -42,21 +42,21 @@ enum ItemPlaceRows: SlotRowKind {
 }
 
 /// Which items left a folder, by the number of that change.
-enum DepartureRows: SlotRowKind {
+enum TombstoneRows: SlotRowKind {
     static let section: UInt8 = 20
-    static let firstByte: CatalogKeys.Kind? = .departure
+    static let firstByte: CatalogKeys.Kind? = .tombstone
     static let leavesTraces = true
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
-        try Departure(decoding: value).time + CatalogLimits.departureLifetime
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Tombstone(decoding: value).time + CatalogLimits.itemTombstoneLifetime
     }
 
     static func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault) {
-        let departure: Departure = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
+    ) throws(StoreError) {
+        let tombstone: Tombstone = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
         guard let tree = try entry.tree(of: try DriveView.name(ofRow: key)) else { return }
-        tree.drive.forgotten = max(tree.drive.forgotten, departure.change)
+        tree.drive.forgotten = max(tree.drive.forgotten, tombstone.change)
         try entry.slotRows.set(Self.self, key, to: nil)
     }
 }
@@ -69,20 +69,20 @@ enum FileVersionRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let row = SlotRowName(section: SlotSection(of: Self.self), key: key)
         let time = try FileVersion(decoding: value).replaced
         return SlotRowTraces(
             index: [CatalogKeys.remains(row, since: time, in: try CatalogKeys.drive(ofRow: key))])
     }
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try FileVersion(decoding: value).replaced + CatalogLimits.remainsLifetime
     }
 
     static func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let version: FileVersion = try CatalogView.decode(value, of: CatalogFamilies.rows, key)
         try entry.tree(of: try DriveView.name(ofRow: key))?.delete(version, key)
     }
@@ -133,7 +133,7 @@ extension Item {
 }
 
 /// An item that was in a folder once.
-package struct Departure: Equatable, Sendable {
+package struct Tombstone: Equatable, Sendable {
     package let number: ItemNumber
     package let name: ItemName
     package let time: Timestamp
@@ -146,7 +146,7 @@ extension CatalogKeys {
     }
 
     /// The drive of any row that belongs to one.
-    static func drive(ofRow key: [UInt8]) throws(FormatFault) -> BucketName {
+    static func drive(ofRow key: [UInt8]) throws(FormatError) -> BucketName {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         return try reader.readMembers()
@@ -210,17 +210,17 @@ extension CatalogKeys {
         }
     }
 
-    static func departures(from folder: ItemNumber, _ drive: BucketName) -> [UInt8] {
-        Self.key(.departure) {
+    static func tombstones(from folder: ItemNumber, _ drive: BucketName) -> [UInt8] {
+        Self.key(.tombstone) {
             $0.write(membersOf: drive)
             $0.write(folder.rawValue)
         }
     }
 
-    static func departure(
+    static func tombstone(
         _ change: VersionID, _ number: ItemNumber, from folder: ItemNumber, _ drive: BucketName
     ) -> [UInt8] {
-        Self.key(.departure) {
+        Self.key(.tombstone) {
             $0.write(membersOf: drive)
             $0.write(folder.rawValue)
             $0.write(change.rawValue)
@@ -263,7 +263,7 @@ extension CatalogKeys {
     }
 
     /// The row and its time in a key that `remains` made.
-    static func remains(ofKey key: [UInt8]) throws(FormatFault) -> (SlotRowName, since: Timestamp) {
+    static func remains(ofKey key: [UInt8]) throws(FormatError) -> (SlotRowName, since: Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readMembers()
@@ -338,7 +338,7 @@ extension ItemPlace: WireMessage {
         }
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:
@@ -357,7 +357,7 @@ extension ItemPlace: WireMessage {
     }
 }
 
-extension Departure: WireMessage {
+extension Tombstone: WireMessage {
     private static let formatVersion: UInt8 = 1
 
     package func encode(into writer: inout ByteWriter) {
@@ -368,7 +368,7 @@ extension Departure: WireMessage {
         writer.write(self.change.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
             number: ItemNumber(rawValue: try reader.read()), name: try ItemName(from: &reader),

@@ -20,7 +20,7 @@ final class DriveTree {
     var evictionRowsLeft = HistoryAllowance.maxRowsPerEntry
 
     /// Nil where there is no such drive. Commands get trees from `OpenEntry.tree`.
-    init?(_ entry: OpenEntry, _ name: BucketName) throws(StoreFault) {
+    init?(_ entry: OpenEntry, _ name: BucketName) throws(StoreError) {
         guard let bucket = try entry.anyBucket(name), bucket.isDrive,
             let drive = try entry.view.drive(name).row()
         else { return nil }
@@ -34,21 +34,21 @@ final class DriveTree {
 
     /// Makes the bucket of a drive, its row and its root. The name must be free.
     static func create(
-        _ name: BucketName, of person: PersonName, wrappedKey: [UInt8], quotaBytes: UInt64?,
+        _ name: BucketName, of user: UserName, wrappedKey: [UInt8], quotaBytes: UInt64?,
         in entry: OpenEntry
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let bucket = Bucket(
-            name: name, version: entry.version, owner: person.owner, created: entry.now,
+            name: name, version: entry.version, owner: user.owner, created: entry.now,
             wrappedKey: wrappedKey, isDrive: true)
         entry.setBucket(name, bucket)
         try entry.secrets.count(wrappedKey, isAdded: true)
-        entry.put(CatalogFamilies.rows, CatalogKeys.bucket(name, of: person.owner), [])
+        entry.put(CatalogFamilies.rows, CatalogKeys.bucket(name, of: user.owner), [])
         entry.invalidate(.bucket(name))
         entry.put(
             CatalogFamilies.rows, CatalogKeys.drive(name), Drive(quotaBytes: quotaBytes).encoded)
         try entry.tree(of: name)?.write(
             Item(
-                .root, in: .none, .root, at: entry.now, by: person, entry.version,
+                .root, in: .none, .root, at: entry.now, by: user, entry.version,
                 .folder(FolderSums())))
     }
 
@@ -63,22 +63,22 @@ final class DriveTree {
     /// - Parameter items: see `DriveView.access`.
     func refusal(
         of subject: Subject, as role: DriveRole, on items: [Item]
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         guard let access = try self.access(of: subject, to: items) else { return .noSuchItem }
         return access.role >= role ? nil : .forbidden
     }
 
-    func access(of subject: Subject, to items: [Item]) throws(StoreFault) -> ItemAccess? {
+    func access(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
         try self.view.access(of: subject, to: items, ownedBy: self.owner)
     }
 
     /// See `DriveView.rights`.
-    func rights(of subject: Subject, to items: [Item]) throws(StoreFault) -> ItemAccess? {
+    func rights(of subject: Subject, to items: [Item]) throws(StoreError) -> ItemAccess? {
         try self.view.rights(of: subject, to: items, ownedBy: self.owner)
     }
 
     /// Whether one of these folders has been shared, and is none of the others.
-    func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreFault) -> Bool {
+    func isShared(_ folders: [Item], beyond others: [Item]) throws(StoreError) -> Bool {
         let known = Set(others.map(\.number))
         for folder in folders where !known.contains(folder.number) {
             let grants = CatalogKeys.grants(on: folder.number, in: self.name)
@@ -88,20 +88,20 @@ final class DriveTree {
         return false
     }
 
-    /// Leaves a notice for a person who got a role on an item, or lost it.
+    /// Leaves a notice for a user who got a role on an item, or lost it.
     func tell(
-        _ recipient: PersonName, of role: DriveRole?, on item: Item, by person: PersonName
+        _ recipient: UserName, of role: DriveRole?, on item: Item, by user: UserName
     ) {
         let notice = ShareNotice(
             item: DriveItem(item.number, in: self.name), recipient: recipient, role: role,
             name: self.title(of: item),
-            isFolder: item.isFolder, sharedBy: person, change: self.entry.version)
+            isFolder: item.isFolder, sharedBy: user, change: self.entry.version)
         self.isChanged = true
         self.grants.forget(item.number)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.shareNotice(notice), notice.encoded)
     }
 
-    /// What people call an item.
+    /// What users call an item.
     func title(of item: Item) -> String {
         item.number == .root ? self.name.text : item.name.description
     }
@@ -111,7 +111,7 @@ final class DriveTree {
     /// - Parameter action: for the audit log; nil: nothing changed.
     func changed(
         _ item: Item, in folders: [Item], for subject: Subject, as action: AuditAction?
-    ) throws(StoreFault) -> DriveOutcome {
+    ) throws(StoreError) -> DriveOutcome {
         if let action {
             try self.entry.audit(
                 action, by: subject, item: item.number, name: self.title(of: item), in: self.name)
@@ -128,7 +128,7 @@ final class DriveTree {
     // MARK: Rows
 
     /// Writes the rows that were left for the end of the entry.
-    func finish() throws(StoreFault) {
+    func finish() throws(StoreError) {
         try self.allowance.evict(toFit: 0)
         self.writeFolders()
         if self.isChanged { self.entry.invalidate(.drive(self.name)) }
@@ -144,8 +144,8 @@ final class DriveTree {
 
     /// Writes an item's row and its index entries.
     ///
-    /// - Throws: `StoreFault.aborted`, which rolls the command back, if the write breaks `WriteRules`.
-    func write(_ item: Item, from before: Item? = nil) throws(StoreFault) {
+    /// - Throws: `StoreError.aborted`, which rolls the command back, if the write breaks `WriteRules`.
+    func write(_ item: Item, from before: Item? = nil) throws(StoreError) {
         if let violation = try WriteRules(tree: self).violation(writing: item, over: before) {
             throw self.abort(violation)
         }
@@ -153,8 +153,8 @@ final class DriveTree {
     }
 
     /// Rolls the current command back, and returns the error to throw.
-    func abort(_ reason: DriveRefusal) -> StoreFault {
-        let outcome = (self.entry.command as? any UserCommand)?.outcome(refusedFor: reason)
+    func abort(_ reason: DriveRefusal) -> StoreError {
+        let outcome = (self.entry.command as? any SubjectCommand)?.outcome(refusedFor: reason)
         return self.entry.abort(with: outcome.map { CommandResult($0) } ?? .refused(.invalidRow))
     }
 
@@ -239,13 +239,13 @@ final class DriveTree {
     ///
     /// - Parameter number: one that was taken for it before; nil: the next one.
     func create(
-        _ name: ItemName, in folders: [Item], by person: PersonName, _ content: Item.Content,
+        _ name: ItemName, in folders: [Item], by user: UserName, _ content: Item.Content,
         number: ItemNumber? = nil
-    ) throws(StoreFault) -> (item: Item, folders: [Item]) {
+    ) throws(StoreError) -> (item: Item, folders: [Item]) {
         guard let folder = folders.last else { brokenInvariant("every new item has a folder") }
         let number = number ?? self.takeNumber()
         let item = Item(
-            number, in: folder.number, name, at: self.entry.now, by: person, self.entry.version,
+            number, in: folder.number, name, at: self.entry.now, by: user, self.entry.version,
             content)
         try self.write(item)
         return (item, self.mark(folders, FolderDifference(of: item, isAdded: true)))
@@ -255,13 +255,13 @@ final class DriveTree {
     ///
     /// - Parameter isForPath: see `FolderSums.isForPath`.
     func createFolders(
-        _ names: some Sequence<ItemName>, in folders: [Item], by person: PersonName,
+        _ names: some Sequence<ItemName>, in folders: [Item], by user: UserName,
         isForPath: Bool = false
-    ) throws(StoreFault) -> [Item] {
+    ) throws(StoreError) -> [Item] {
         var folders = folders
         for name in names {
             let made = try self.create(
-                name, in: folders, by: person, .folder(FolderSums(isForPath: isForPath)))
+                name, in: folders, by: user, .folder(FolderSums(isForPath: isForPath)))
             folders = made.folders + [made.item]
         }
         return folders
@@ -282,18 +282,18 @@ final class DriveTree {
         } else {
             self.mark(folders, difference)
         }
-        let departure = Departure(
+        let tombstone = Tombstone(
             number: item.number, name: item.name, time: self.entry.now, change: self.entry.version)
-        let key = CatalogKeys.departure(
-            departure.change, item.number, from: item.folder, self.name)
-        let row = SlotRowName(section: SlotSection(of: DepartureRows.self), key: key)
-        let end = departure.time + CatalogLimits.departureLifetime
-        self.entry.put(CatalogFamilies.rows, key, departure.encoded)
+        let key = CatalogKeys.tombstone(
+            tombstone.change, item.number, from: item.folder, self.name)
+        let row = SlotRowName(section: SlotSection(of: TombstoneRows.self), key: key)
+        let end = tombstone.time + CatalogLimits.itemTombstoneLifetime
+        self.entry.put(CatalogFamilies.rows, key, tombstone.encoded)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.ending(row, at: end), [])
     }
 
     /// Keeps the bytes of a file that gets others, until their time is over.
-    func keepVersion(of item: Item) throws(StoreFault) {
+    func keepVersion(of item: Item) throws(StoreError) {
         guard let file = item.file else { return }
         let version = FileVersion(
             file: file, updatedBy: item.updatedBy, replaced: self.entry.now)
@@ -308,7 +308,7 @@ final class DriveTree {
     /// - Parameter reserved: what was kept free for this file before.
     func refusal(
         ofSize size: UInt64, at place: FoundPath, reserved: UInt64 = 0
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         guard let quota = self.drive.quotaBytes, let root = place.folders.first else { return nil }
         let replaced = place.item?.bytes ?? 0
         let sum = root.bytes.adding(Int64(clamping: size)).adding(-Int64(clamping: replaced))
@@ -318,7 +318,7 @@ final class DriveTree {
         return try self.allowance.admits(replaced) ? nil : .trashFull
     }
 
-    func delete(_ version: FileVersion, _ key: [UInt8]) throws(StoreFault) {
+    func delete(_ version: FileVersion, _ key: [UInt8]) throws(StoreError) {
         let size = version.file.head.size
         self.drive.versionBytes = self.drive.versionBytes.adding(-Int64(clamping: size))
         try self.entry.manifests.releaseManifest(of: version.file.head, in: self.name)
@@ -327,7 +327,7 @@ final class DriveTree {
 
     /// Deletes an item for good that was deleted before. What one command can't do stays in the queue of
     /// endings.
-    func purge(_ item: Item) throws(StoreFault) {
+    func purge(_ item: Item) throws(StoreError) {
         // Contents are read as ranges of rows.
         self.writeFolders()
         var left = CatalogLimits.itemsPurgedPerCommand
@@ -349,7 +349,7 @@ final class DriveTree {
     }
 
     /// False where something is left.
-    private func deleteContents(of item: Item, _ left: inout Int) throws(StoreFault) -> Bool {
+    private func deleteContents(of item: Item, _ left: inout Int) throws(StoreError) -> Bool {
         let (view, rows) = (self.entry.view, CatalogFamilies.rows)
         let versions = self.view.versions(of: item.number)
         while let row = try versions.next() {
@@ -364,8 +364,8 @@ final class DriveTree {
             left -= 1
             self.entry.delete(rows, row.key)
             let grant: Grant = try CatalogView.decode(row.value, of: rows, row.key)
-            let recipient: PersonName
-            do throws(FormatFault) { recipient = try CatalogKeys.grant(ofKey: row.key).1 } catch {
+            let recipient: UserName
+            do throws(FormatError) { recipient = try CatalogKeys.grant(ofKey: row.key).1 } catch {
                 throw .corrupt("\(Hex.encode(row.key)) names no grant: \(error)")
             }
             self.tell(recipient, of: nil, on: item, by: grant.grantedBy)
@@ -388,12 +388,12 @@ final class DriveTree {
             // It goes by itself: a folder may have more below it than one command can delete.
             self.markPurged(try CatalogView.decode(row.value, of: rows, row.key))
         }
-        let departures = view.scan(
-            rows, KeyRange(prefix: CatalogKeys.departures(from: item.number, self.name)))
-        while let row = try departures.next() {
+        let tombstones = view.scan(
+            rows, KeyRange(prefix: CatalogKeys.tombstones(from: item.number, self.name)))
+        while let row = try tombstones.next() {
             guard left > 0, self.entry.hasSpareRows else { return false }
             left -= 1
-            try self.entry.slotRows.set(DepartureRows.self, row.key, to: nil)
+            try self.entry.slotRows.set(TombstoneRows.self, row.key, to: nil)
         }
         return true
     }

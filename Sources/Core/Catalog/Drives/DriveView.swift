@@ -20,19 +20,19 @@ package struct DriveView {
     }
 
     /// The drive of any row that belongs to one.
-    static func name(ofRow key: [UInt8]) throws(StoreFault) -> BucketName {
-        do throws(FormatFault) { return try CatalogKeys.drive(ofRow: key) } catch {
+    static func name(ofRow key: [UInt8]) throws(StoreError) -> BucketName {
+        do throws(FormatError) { return try CatalogKeys.drive(ofRow: key) } catch {
             throw .corrupt("row \(Hex.encode(key)) belongs to no drive: \(error)")
         }
     }
 
     /// The drive's own row; nil where there is no such drive.
-    package func row() throws(StoreFault) -> Drive? {
+    package func row() throws(StoreError) -> Drive? {
         try self.view.row(CatalogFamilies.rows, CatalogKeys.drive(self.name))
     }
 
     /// Nil where there is no such drive.
-    func owner() throws(StoreFault) -> OwnerID? {
+    func owner() throws(StoreError) -> OwnerID? {
         try self.view.bucket(self.name).flatMap { $0.isDrive ? $0.owner : nil }
     }
 
@@ -41,7 +41,7 @@ package struct DriveView {
     /// - Parameter items: the folders above the item, from the root down, and the item.
     func access(
         of subject: Subject, to items: [Item], ownedBy owner: OwnerID
-    ) throws(StoreFault) -> ItemAccess? {
+    ) throws(StoreError) -> ItemAccess? {
         let rights = try self.rights(of: subject, to: items, ownedBy: owner)
         return rights.flatMap { $0.role >= .viewer ? $0 : nil }
     }
@@ -50,7 +50,7 @@ package struct DriveView {
     /// access.
     func rights(
         of subject: Subject, to items: [Item], ownedBy owner: OwnerID
-    ) throws(StoreFault) -> ItemAccess? {
+    ) throws(StoreError) -> ItemAccess? {
         let rights = try self.rightsWithoutScope(of: subject, to: items, ownedBy: owner)
         guard let rights, let scope = subject.scope else { return rights }
         return rights.within(scope, items, in: self.name)
@@ -58,11 +58,11 @@ package struct DriveView {
 
     private func rightsWithoutScope(
         of subject: Subject, to items: [Item], ownedBy owner: OwnerID
-    ) throws(StoreFault) -> ItemAccess? {
-        if owner == subject.person.owner { return ItemAccess(inDriveOf: owner) }
+    ) throws(StoreError) -> ItemAccess? {
+        if owner == subject.user.owner { return ItemAccess(inDriveOf: owner) }
         let role = subject.teams.first { $0.team.owner == owner }?.role
         var rights = role.map { ItemAccess($0, inDriveOf: owner) }
-        let recipients = [subject.person] + subject.teams.map(\.team)
+        let recipients = [subject.user] + subject.teams.map(\.team)
         for item in items {
             if let moved = item.shared { rights?.narrow(to: moved) }
             for grant in try self.grants(on: item.number, to: recipients) {
@@ -77,8 +77,8 @@ package struct DriveView {
     }
 
     private func grants(
-        on item: ItemNumber, to recipients: [PersonName]
-    ) throws(StoreFault) -> [Grant] {
+        on item: ItemNumber, to recipients: [UserName]
+    ) throws(StoreError) -> [Grant] {
         if let known = try self.grants?.grants(on: item, to: recipients) { return known }
         var grants: [Grant] = []
         for recipient in recipients {
@@ -95,7 +95,7 @@ package struct DriveView {
     /// aren't shared cost nothing.
     func roles(
         of subject: Subject, on items: [Item]
-    ) throws(StoreFault) -> [ItemNumber: DriveRole] {
+    ) throws(StoreError) -> [ItemNumber: DriveRole] {
         let rows = CatalogFamilies.rows
         let cursor = self.view.scan(rows, KeyRange(prefix: CatalogKeys.grants(in: self.name)))
         var roles: [ItemNumber: DriveRole] = [:]
@@ -104,13 +104,13 @@ package struct DriveView {
             cursor.seek(CatalogKeys.grants(on: next, in: self.name))
             guard let row = try cursor.next() else { break }
             let shared: ItemNumber
-            do throws(FormatFault) { shared = try CatalogKeys.grant(ofKey: row.key).0 } catch {
+            do throws(FormatError) { shared = try CatalogKeys.grant(ofKey: row.key).0 } catch {
                 throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)")
             }
             rest = rest.drop { $0 < shared }
             guard rest.first == shared else { continue }
             rest.removeFirst()
-            for recipient in [subject.person] + subject.teams.map(\.team) {
+            for recipient in [subject.user] + subject.teams.map(\.team) {
                 let key = CatalogKeys.grant(on: shared, to: recipient, in: self.name)
                 guard let grant = try self.view.row(rows, key, as: Grant.self) else { continue }
                 let role = min(grant.role, subject.scope?.role ?? grant.role)
@@ -124,7 +124,7 @@ package struct DriveView {
     /// who could name any others.
     func countOfSteps(
         _ steps: some Sequence<ItemNumber>, from folder: ItemNumber
-    ) throws(StoreFault) -> Int {
+    ) throws(StoreError) -> Int {
         var (count, above) = (0, folder)
         for step in steps {
             if count == 0 {
@@ -140,7 +140,7 @@ package struct DriveView {
     }
 
     /// Nil for an item that was deleted for good, even if it still has rows.
-    func item(_ number: ItemNumber) throws(StoreFault) -> Item? {
+    func item(_ number: ItemNumber) throws(StoreError) -> Item? {
         // The root never moves, so it needs no row that says where it is.
         if number == .root { return try self.item(at: .child(of: .none, key: [])) }
         if let folder = try self.folders?.presentFolder(number) { return folder }
@@ -155,7 +155,7 @@ package struct DriveView {
         return item
     }
 
-    func item(at place: ItemPlace) throws(StoreFault) -> Item? {
+    func item(at place: ItemPlace) throws(StoreError) -> Item? {
         let key = CatalogKeys.item(place, in: self.name)
         if let folder = try self.folders?.folder(at: key) { return folder }
         let item = try self.view.row(CatalogFamilies.rows, key, as: Item.self)
@@ -166,7 +166,7 @@ package struct DriveView {
     /// The folders above an item, from the root down. For an item in the trash these are the ones above the
     /// folder that it was deleted from. Nil where one of them was deleted for good, or where there are too many:
     /// nothing limits how deep a folder with a trash of its own is moved.
-    func folders(above item: Item) throws(StoreFault) -> [Item]? {
+    func folders(above item: Item) throws(StoreError) -> [Item]? {
         var folders: [Item] = []
         var next = item.folder
         while next != .none {
@@ -179,7 +179,7 @@ package struct DriveView {
         return folders.reversed()
     }
 
-    func find(_ path: ItemPath) throws(StoreFault) -> FoundPath {
+    func find(_ path: ItemPath) throws(StoreError) -> FoundPath {
         guard var item = try self.item(path.start), var folders = try self.folders(above: item)
         else { return FoundPath(folders: [], item: nil, missing: path.names[...]) }
         for (place, name) in path.names.enumerated() {
@@ -195,11 +195,11 @@ package struct DriveView {
         return FoundPath(folders: folders, item: item, missing: [])
     }
 
-    /// The latest bytes of a file, or those of an older version. Nil where there are none that the person may
+    /// The latest bytes of a file, or those of an older version. Nil where there are none that the user may
     /// read.
     func file(
         of item: Item, version: VersionID?, for subject: Subject, with access: ItemAccess
-    ) throws(StoreFault) -> StoredFile? {
+    ) throws(StoreError) -> StoredFile? {
         guard let latest = item.file else { return nil }
         guard let version, version != latest.head.version else { return latest }
         let key = CatalogKeys.fileVersion(version, of: item.number, in: self.name)
@@ -231,7 +231,7 @@ struct FoundPath {
         self.folders.allSatisfy(\.isPresent) && self.item?.isPresent ?? true
     }
 
-    /// Whether a person with this access may see the item. What was deleted before the person got a right stays
+    /// Whether a user with this access may see the item. What was deleted before the user got a right stays
     /// hidden.
     func isVisible(with access: ItemAccess) -> Bool {
         self.items.allSatisfy { item in

@@ -27,7 +27,7 @@ package struct EmptyTrash: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive), let root = try tree.view.item(.root),
             let access = try tree.access(of: self.subject, to: [root])
         else { return .noSuchBucket }
@@ -54,7 +54,7 @@ extension EmptyTrash: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(of: drive, by: try Subject(from: &reader))
     }

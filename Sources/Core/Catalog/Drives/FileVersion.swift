@@ -4,11 +4,11 @@ internal import Wire
 /// Content that a file had before it was replaced.
 package struct FileVersion: Equatable, Sendable {
     package let file: StoredFile
-    package let updatedBy: PersonName
+    package let updatedBy: UserName
     package let replaced: Timestamp
     /// For a version that came from another drive: the users and teams that could read it there.
     /// It is hidden from all others. Empty for any other version.
-    package internal(set) var readers: [PersonName] = []
+    package internal(set) var readers: [UserName] = []
 
     /// The most `readers` that a version records. Further ones lose access to it in a move.
     static let maxReaders = 32
@@ -25,7 +25,7 @@ package struct FileVersion: Equatable, Sendable {
         guard !self.readers.isEmpty else { return access.reaches(back: self.replaced) }
         // A link acts in its creator's name, but those who hold it are not that user.
         guard subject.scope?.item == nil else { return false }
-        return self.readers.contains(subject.person)
+        return self.readers.contains(subject.user)
             || subject.teams.contains { $0.role >= .viewer && self.readers.contains($0.team) }
     }
 }
@@ -43,12 +43,12 @@ extension FileVersion: WireMessage {
         if !self.readers.isEmpty { writer.writeMessages(self.readers) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithReaders)
         let head = try ObjectHead(from: &reader)
         self.init(
             file: StoredFile(head: head, details: try FileDetails(from: &reader)),
-            updatedBy: try PersonName(from: &reader), replaced: try reader.readTimestamp())
+            updatedBy: try UserName(from: &reader), replaced: try reader.readTimestamp())
         guard version == Self.versionWithReaders else { return }
         self.readers = try reader.readMessages(field: "readers", limit: Self.maxReaders)
     }

@@ -30,7 +30,7 @@ package struct FileVersionsQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[FileVersion]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[FileVersion]> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path)
@@ -51,7 +51,7 @@ package struct FileVersionsQuery: Query {
         for index in versions.indices where versions[index].readers.isEmpty {
             let replaced = versions[index].replaced
             versions[index].readers =
-                [self.subject.person]
+                [self.subject.user]
                 + others.filter { $0.access.reaches(back: replaced) }.map(\.name)
         }
         return .found(versions)
@@ -62,21 +62,21 @@ package struct FileVersionsQuery: Query {
     /// - Parameter items: The folders above the file, from the root down, and the file.
     private func otherReaders(
         of items: [Item], in drive: DriveView, ownedBy owner: OwnerID
-    ) throws(StoreFault) -> [(name: PersonName, access: ItemAccess)] {
-        var names = PersonName(owner.text).map { [$0] } ?? []
+    ) throws(StoreError) -> [(name: UserName, access: ItemAccess)] {
+        var names = UserName(owner.text).map { [$0] } ?? []
         for item in items {
             let prefix = CatalogKeys.grants(on: item.number, in: self.drive)
             let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
             while names.count < FileVersion.maxReaders - 1, let row = try cursor.next() {
-                let name: PersonName
-                do throws(FormatFault) { name = try CatalogKeys.grant(ofKey: row.key).1 } catch {
+                let name: UserName
+                do throws(FormatError) { name = try CatalogKeys.grant(ofKey: row.key).1 } catch {
                     throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)")
                 }
                 if !names.contains(name) { names.append(name) }
             }
         }
-        var readers: [(name: PersonName, access: ItemAccess)] = []
-        for name in names where name != self.subject.person {
+        var readers: [(name: UserName, access: ItemAccess)] = []
+        for name in names where name != self.subject.user {
             if let access = try drive.access(of: Subject(name), to: items, ownedBy: owner) {
                 readers.append((name, access))
             }
@@ -90,7 +90,7 @@ package struct FileVersionsQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [FileVersion] {
+    ) throws(FormatError) -> [FileVersion] {
         try reader.readMessages(field: "versions", limit: CatalogLimits.listPage)
     }
 }
@@ -104,7 +104,7 @@ extension FileVersionsQuery: WireMessage {
         writer.write(self.includesReaders)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)

@@ -30,7 +30,7 @@ package struct FilesQuery: Query {
     /// What an item takes besides the bytes that its manifest contains.
     private static let itemBytes: UInt64 = 256
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<FilesPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FilesPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(ItemPath(from: self.folder))
@@ -48,7 +48,7 @@ package struct FilesQuery: Query {
                 page.hasMore = true
                 break
             }
-            let object = try item.file.map { (file) throws(StoreFault) in
+            let object = try item.file.map { (file) throws(StoreError) in
                 try FoundObject(file.head, in: self.drive, withManifest: true, view)
             }
             bytes += Self.itemBytes + (item.file?.head.isInline == true ? item.bytes : 0)
@@ -77,11 +77,11 @@ extension FilesQuery: WireMessage {
         writer.writeOptional(self.after) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let folder = ItemNumber(rawValue: try reader.read())
-        let after = try reader.readOptional { (reader) throws(FormatFault) in
+        let after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
                     field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
@@ -96,7 +96,7 @@ extension FilesPage.File: WireMessage {
         writer.writeOptionalMessage(self.object)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(item: try Item(from: &reader), object: try reader.readOptionalMessage())
     }
 }
@@ -107,7 +107,7 @@ extension FilesPage: WireMessage {
         writer.write(self.hasMore)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.files = try reader.readMessages(field: "files", limit: CatalogLimits.listPage)
         self.hasMore = try reader.readBool()
     }

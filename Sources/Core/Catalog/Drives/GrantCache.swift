@@ -5,13 +5,13 @@ internal import OrderedStorage
 /// Every write checks all folders above its item, and a user may be in 100 teams.
 final class GrantCache {
     private unowned let entry: OpenEntry
-    private var reader: (commandIndex: Int, recipients: [PersonName]) = (-1, [])
+    private var reader: (commandIndex: Int, recipients: [UserName]) = (-1, [])
     private var grants: [ItemNumber: [Grant]] = [:]
 
     init(_ entry: OpenEntry) { self.entry = entry }
 
     /// Returns `nil` if the command hasn't read these grants yet.
-    func grants(on item: ItemNumber, to recipients: [PersonName]) throws(StoreFault) -> [Grant]? {
+    func grants(on item: ItemNumber, to recipients: [UserName]) throws(StoreError) -> [Grant]? {
         if self.reader != (self.entry.commandIndex, recipients) {
             self.reader = (self.entry.commandIndex, recipients)
             self.grants = [:]

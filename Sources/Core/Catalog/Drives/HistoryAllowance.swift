@@ -21,7 +21,7 @@ struct HistoryAllowance {
     ///
     /// If one log entry can't find that out, the bytes are accepted on credit, up to twice the
     /// allowance.
-    func admits(_ bytes: UInt64) throws(StoreFault) -> Bool {
+    func admits(_ bytes: UInt64) throws(StoreError) -> Bool {
         let used = self.tree.drive.remainsBytes
         guard let quota = self.tree.drive.quotaBytes, let plan = try self.plan(adding: bytes)
         else { return true }
@@ -31,7 +31,7 @@ struct HistoryAllowance {
     }
 
     /// Evicts what may go, until `bytes` more fit into the allowance.
-    func evict(toFit bytes: UInt64) throws(StoreFault) {
+    func evict(toFit bytes: UInt64) throws(StoreError) {
         guard let plan = try self.plan(adding: bytes) else { return }
         self.tree.evictionRowsLeft = plan.rowsLeft
         for (key, version) in plan.versions { try self.tree.delete(version, key) }
@@ -39,7 +39,7 @@ struct HistoryAllowance {
     }
 
     /// Stores an old version of a file, and counts it.
-    func add(_ version: FileVersion, of item: ItemNumber) throws(StoreFault) {
+    func add(_ version: FileVersion, of item: ItemNumber) throws(StoreError) {
         let (tree, head) = (self.tree, version.file.head)
         let key = CatalogKeys.fileVersion(head.version, of: item, in: tree.name)
         tree.drive.versionBytes = tree.drive.versionBytes.adding(Int64(clamping: head.size))
@@ -80,7 +80,7 @@ struct HistoryAllowance {
     }
 
     /// Chooses what to evict. Returns `nil` if `bytes` fit as it is.
-    private func plan(adding bytes: UInt64) throws(StoreFault) -> Plan? {
+    private func plan(adding bytes: UInt64) throws(StoreError) -> Plan? {
         let needed = self.tree.drive.remainsBytes.adding(Int64(clamping: bytes))
         guard let quota = self.tree.drive.quotaBytes, needed > quota else { return nil }
         var plan = Plan(missingBytes: needed - quota, rowsLeft: self.tree.evictionRowsLeft)
@@ -89,7 +89,7 @@ struct HistoryAllowance {
         return plan
     }
 
-    private func addShortLivedVersions(to plan: inout Plan) throws(StoreFault) {
+    private func addShortLivedVersions(to plan: inout Plan) throws(StoreError) {
         let cursor = self.scanByAge()
         let start = self.tree.drive.evictionCursor
         if !start.isEmpty { cursor.seek(start) }
@@ -103,7 +103,7 @@ struct HistoryAllowance {
         }
     }
 
-    private func addUnprotectedRows(to plan: inout Plan) throws(StoreFault) {
+    private func addUnprotectedRows(to plan: inout Plan) throws(StoreError) {
         guard plan.isOpen else { return }
         // The sums of deleted folders are read from their rows.
         self.tree.writeFolders()
@@ -129,16 +129,16 @@ struct HistoryAllowance {
     /// Decodes a key of the index, and charges the reads of the key and of its row.
     private func row(
         indexedAs key: [UInt8], _ plan: inout Plan
-    ) throws(StoreFault) -> (SlotRowName, since: Timestamp) {
+    ) throws(StoreError) -> (SlotRowName, since: Timestamp) {
         plan.rowsLeft -= 2
         self.tree.evictionRowsLeft -= 2
-        do throws(FormatFault) { return try CatalogKeys.remains(ofKey: key) } catch {
+        do throws(FormatError) { return try CatalogKeys.remains(ofKey: key) } catch {
             throw .corrupt("\(Hex.encode(key)) names no row: \(error)")
         }
     }
 
     /// Returns `nil` for an item in the trash.
-    private func version(at row: SlotRowName) throws(StoreFault) -> FileVersion? {
+    private func version(at row: SlotRowName) throws(StoreError) -> FileVersion? {
         guard row.section == SlotSection(of: FileVersionRows.self) else { return nil }
         return try self.tree.entry.view.row(CatalogFamilies.rows, row.key, as: FileVersion.self)
     }

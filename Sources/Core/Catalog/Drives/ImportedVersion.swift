@@ -25,7 +25,7 @@ package struct ImportedVersion: Equatable, Sendable {
     /// evicts nothing.
     func refusal(
         ofSize size: UInt64, at found: FoundPath, in tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         guard let item = found.item else { return .noSuchItem }
         let key = CatalogKeys.fileVersion(self.id, of: item.number, in: tree.name)
         guard try tree.entry.view.row(CatalogFamilies.rows, key, as: FileVersion.self) == nil else {
@@ -38,7 +38,7 @@ package struct ImportedVersion: Equatable, Sendable {
     /// Adds the version. The file's content doesn't change.
     func store(
         _ file: StoredFile, at found: FoundPath, in tree: DriveTree, by subject: Subject
-    ) throws(StoreFault) -> DriveOutcome {
+    ) throws(StoreError) -> DriveOutcome {
         guard let item = found.item else { brokenInvariant("refused before") }
         // The clock of the source's group may be ahead.
         let epoch = Timestamp(milliseconds: 0)
@@ -49,7 +49,7 @@ package struct ImportedVersion: Equatable, Sendable {
         let version = FileVersion(
             file: StoredFile(head: head, details: file.details),
             updatedBy: self.original.updatedBy, replaced: replaced,
-            readers: readers.isEmpty ? [subject.person] : readers)
+            readers: readers.isEmpty ? [subject.user] : readers)
         try tree.allowance.add(version, of: item.number)
         return try tree.changed(item, in: found.folders, for: subject, as: nil)
     }
@@ -61,7 +61,7 @@ extension ImportedVersion: WireMessage {
         writer.write(self.original)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let rank = try reader.read(UInt16.self)
         self.init(try FileVersion(from: &reader), rank: rank)
     }

@@ -10,7 +10,7 @@ package struct Item: Equatable, Sendable {
     package let created: Timestamp
     /// The last change of the item itself, and who made it.
     package internal(set) var updated: Timestamp
-    package internal(set) var updatedBy: PersonName
+    package internal(set) var updatedBy: UserName
     /// The last change of the item itself. No two changes of a drive have the same number.
     package internal(set) var revision: VersionID
     /// The last change of the item or of anything below it.
@@ -20,7 +20,7 @@ package struct Item: Equatable, Sendable {
     private(set) var listedChange: VersionID
     package internal(set) var content: Content
     package internal(set) var state = State.present
-    /// When the item was last moved to where more people may see it. They don't see what it was before.
+    /// When the item was last moved to where more users may see it. They don't see what it was before.
     var shared: DriveMoment?
     /// What clients have said of a folder, in a form that they agree on. Those of a file are with its bytes.
     package internal(set) var properties: [UInt8] = []
@@ -33,7 +33,7 @@ package struct Item: Equatable, Sendable {
     package enum State: Equatable, Sendable {
         case present
         /// In the trash of its folder. It can be restored until its time is over.
-        case deleted(at: Timestamp, by: PersonName)
+        case deleted(at: Timestamp, by: UserName)
         /// Deleted for good, and its rows go piece by piece.
         case purged(at: Timestamp)
     }
@@ -41,14 +41,14 @@ package struct Item: Equatable, Sendable {
     /// An item that was just made.
     init(
         _ number: ItemNumber, in folder: ItemNumber, _ name: ItemName, at time: Timestamp,
-        by person: PersonName, _ change: VersionID, _ content: Content
+        by user: UserName, _ change: VersionID, _ content: Content
     ) {
         self.number = number
         self.folder = folder
         self.name = name
         self.created = time
         self.updated = time
-        self.updatedBy = person
+        self.updatedBy = user
         self.revision = change
         self.change = change
         self.listedChange = change
@@ -218,10 +218,10 @@ extension Item: WireMessage {
         }
         switch self.state {
         case .present: writer.write(UInt8(0))
-        case .deleted(let time, let person):
+        case .deleted(let time, let user):
             writer.write(tag: 1) {
                 $0.write(time)
-                $0.write(person)
+                $0.write(user)
             }
         case .purged(let time): writer.write(tag: 2) { $0.write(time) }
         }
@@ -231,14 +231,14 @@ extension Item: WireMessage {
         writer.writeBytes(self.properties)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.formatVersion)
         self.number = ItemNumber(rawValue: try reader.read())
         self.folder = ItemNumber(rawValue: try reader.read())
         self.name = try reader.readOptionalMessage() ?? .root
         self.created = try reader.readTimestamp()
         self.updated = try reader.readTimestamp()
-        self.updatedBy = try PersonName(from: &reader)
+        self.updatedBy = try UserName(from: &reader)
         self.revision = VersionID(rawValue: try reader.read())
         self.change = VersionID(rawValue: try reader.read())
         self.listedChange = self.change
@@ -255,7 +255,7 @@ extension Item: WireMessage {
         case 0: self.state = .present
         case 1:
             self.state = .deleted(
-                at: try reader.readTimestamp(), by: try PersonName(from: &reader))
+                at: try reader.readTimestamp(), by: try UserName(from: &reader))
         case 2: self.state = .purged(at: try reader.readTimestamp())
         default: throw .invalid(field: "state of an item", offset: at)
         }
@@ -276,13 +276,13 @@ extension FolderSums: WireMessage {
         writer.write(self.isForPath)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.bytes = try reader.read()
         self.files = try reader.read()
         self.folders = try reader.read()
         self.heights = try reader.readArray(
             field: "heights", limit: CatalogLimits.itemDepth
-        ) { (reader) throws(FormatFault) in try reader.read() }
+        ) { (reader) throws(FormatError) in try reader.read() }
         self.isForPath = try reader.readBool()
     }
 }
@@ -295,8 +295,8 @@ extension FileDetails: WireMessage {
         writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.modifiedNanoseconds = try reader.readOptional { (reader) throws(FormatFault) in
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.modifiedNanoseconds = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
         self.isExecutable = try reader.readBool()

@@ -43,7 +43,7 @@ package struct ItemChangesQuery: Query {
     /// Index rows that one page examines. A page that reaches this limit is short.
     private static let maxStepsPerPage = 10_000
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<ItemChanges> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ItemChanges> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let row = try drive.row() else {
             return .noSuchBucket
@@ -114,7 +114,7 @@ package struct ChangePlace: Equatable, Sendable {
     fileprivate var since: VersionID
     /// The folder's last change when the walk entered it.
     fileprivate let entered: VersionID
-    fileprivate var isPastDepartures = false
+    fileprivate var isPastTombstones = false
     fileprivate var change: VersionID
     fileprivate var item = ItemNumber(rawValue: .max)
 
@@ -128,7 +128,7 @@ package struct ChangePlace: Equatable, Sendable {
     fileprivate func notBefore(_ change: VersionID) -> Self {
         var place = self
         place.since = max(self.since, change)
-        place.change = max(self.change, self.isPastDepartures ? change.listed : change)
+        place.change = max(self.change, self.isPastTombstones ? change.listed : change)
         return place
     }
 }
@@ -148,15 +148,15 @@ private struct ChangeWalk {
     var places: [ChangePlace]
 
     /// Examines one index row, and returns its entry if it has one.
-    mutating func step() throws(StoreFault) -> ItemChanges.Entry? {
+    mutating func step() throws(StoreError) -> ItemChanges.Entry? {
         guard let place = self.places.last else { return nil }
-        if !place.isPastDepartures {
-            if let departure = try self.departure(after: place) {
-                self.advance(to: departure.change, departure.number)
-                return try self.itemBelowTop(departure.number).map { .item($0) }
-                    ?? .left(departure.number, from: place.folder)
+        if !place.isPastTombstones {
+            if let tombstone = try self.tombstone(after: place) {
+                self.advance(to: tombstone.change, tombstone.number)
+                return try self.itemBelowTop(tombstone.number).map { .item($0) }
+                    ?? .left(tombstone.number, from: place.folder)
             }
-            self.places[self.places.count - 1].isPastDepartures = true
+            self.places[self.places.count - 1].isPastTombstones = true
             self.advance(to: place.since.listed, ItemNumber(rawValue: .max))
             return nil
         }
@@ -182,7 +182,7 @@ private struct ChangeWalk {
     }
 
     /// The item, or `nil` if it was deleted or is not below `top`.
-    private func itemBelowTop(_ number: ItemNumber) throws(StoreFault) -> Item? {
+    private func itemBelowTop(_ number: ItemNumber) throws(StoreError) -> Item? {
         guard let item = try self.view.item(number), item.isPresent,
             let folders = try self.view.folders(above: item),
             let start = folders.firstIndex(where: { $0.number == self.top.number })
@@ -195,11 +195,11 @@ private struct ChangeWalk {
         self.places[self.places.count - 1].item = item
     }
 
-    private func departure(after place: ChangePlace) throws(StoreFault) -> Departure? {
-        let prefix = CatalogKeys.departures(from: place.folder, self.view.name)
+    private func tombstone(after place: ChangePlace) throws(StoreError) -> Tombstone? {
+        let prefix = CatalogKeys.tombstones(from: place.folder, self.view.name)
         let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         cursor.seek(
-            CatalogKeys.departure(place.change, place.item, from: place.folder, self.view.name)
+            CatalogKeys.tombstone(place.change, place.item, from: place.folder, self.view.name)
                 + [0])
         guard let row = try cursor.next() else { return nil }
         return try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key)
@@ -208,7 +208,7 @@ private struct ChangeWalk {
     /// The next item in the order of changes, and its place there.
     private func item(
         after place: ChangePlace
-    ) throws(StoreFault) -> (Item, listed: VersionID)? {
+    ) throws(StoreError) -> (Item, listed: VersionID)? {
         let prefix = CatalogKeys.itemChanges(of: place.folder, self.view.name)
         let cursor = self.view.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         cursor.seek(
@@ -233,12 +233,12 @@ extension ItemChangesQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let folder = try ItemPath(from: &reader)
         let since = VersionID(rawValue: try reader.read())
-        let life = try reader.readOptional { (reader) throws(FormatFault) in
+        let life = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readTimestamp()
         }
         self.init(
@@ -253,16 +253,16 @@ extension ChangePlace: WireMessage {
         writer.write(self.folder.rawValue)
         writer.write(self.since.rawValue)
         writer.write(self.entered.rawValue)
-        writer.write(self.isPastDepartures)
+        writer.write(self.isPastTombstones)
         writer.write(self.change.rawValue)
         writer.write(self.item.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.folder = ItemNumber(rawValue: try reader.read())
         self.since = VersionID(rawValue: try reader.read())
         self.entered = VersionID(rawValue: try reader.read())
-        self.isPastDepartures = try reader.readBool()
+        self.isPastTombstones = try reader.readBool()
         self.change = VersionID(rawValue: try reader.read())
         self.item = ItemNumber(rawValue: try reader.read())
     }
@@ -277,7 +277,7 @@ extension ItemChanges: WireMessage {
         writer.writeMessages(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             folder: try LocatedItem(from: &reader), life: try reader.readTimestamp(),
             isComplete: try reader.readBool())
@@ -298,7 +298,7 @@ extension ItemChanges.Entry: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .item(try Item(from: &reader))

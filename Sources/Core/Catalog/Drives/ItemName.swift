@@ -70,12 +70,12 @@ extension ItemName: WireMessage {
         writer.writeOptional(self.key == self.utf8 ? nil : self.key) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = Array(
             try reader.readBytes(
                 field: "name", limit: CatalogLimits.itemNameBytes.upperBound))
-        let key = try reader.readOptional { (reader) throws(FormatFault) in
+        let key = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
                     field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))
@@ -122,7 +122,7 @@ extension ItemPath: WireMessage {
         writer.writeMessages(self.names)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             from: ItemNumber(rawValue: try reader.read()),
             try reader.readMessages(field: "path", limit: CatalogLimits.itemDepth))

@@ -2,8 +2,8 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for a file or folder by its path or number, as one person may see it. One answer has everything
-/// that a request needs: where it is, what the person may do with it, and the manifest of its bytes.
+/// Asks for a file or folder by its path or number, as one user may see it. One answer has everything
+/// that a request needs: where it is, what the user may do with it, and the manifest of its bytes.
 package struct ItemQuery: Query {
     package static let rules = QueryRules(tag: 64, answerTag: 64, mayAnswerFromMemory: true)
 
@@ -28,7 +28,7 @@ package struct ItemQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<FoundItem> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FoundItem> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path)
@@ -66,11 +66,11 @@ extension ItemQuery: WireMessage {
         writer.write(self.withManifest)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
-        let version = try reader.readOptional { (reader) throws(FormatFault) in
+        let version = try reader.readOptional { (reader) throws(FormatError) in
             VersionID(rawValue: try reader.read())
         }
         self.init(
@@ -84,7 +84,7 @@ extension FoundItem: WireMessage {
         writer.writeOptionalMessage(self.object)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             place: try LocatedItem(from: &reader),
             object: try reader.readOptionalMessage())

@@ -2,33 +2,33 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the jobs of a person, those of the last day included.
+/// Asks for the jobs of a user, those of the last day included.
 package struct JobsQuery: Query {
     package static let rules = QueryRules(tag: 55, answerTag: 55, mayAnswerFromMemory: false)
 
-    package let person: PersonName
-    package init(of person: PersonName) { self.person = person }
+    package let user: UserName
+    package init(of user: UserName) { self.user = user }
 
-    package var slot: Slot? { self.person.slot }
+    package var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[DriveJob]> {
-        .found(try view.jobs(of: self.person))
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveJob]> {
+        .found(try view.jobs(of: self.user))
     }
 
     package static func write(_ answer: [DriveJob], into writer: inout ByteWriter) {
         writer.writeMessages(answer)
     }
 
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatFault) -> [DriveJob]
+    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> [DriveJob]
     {
-        try reader.readMessages(field: "jobs", limit: CatalogLimits.jobsPerPerson)
+        try reader.readMessages(field: "jobs", limit: CatalogLimits.jobsPerUser)
     }
 }
 
 extension JobsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.person) }
+    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.init(of: try PersonName(from: &reader))
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(of: try UserName(from: &reader))
     }
 }

@@ -37,7 +37,7 @@ package struct MoveItem: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let source = try tree.view.find(self.source)
         guard let item = source.item else { return .driveRefused(.noSuchItem) }
@@ -61,7 +61,7 @@ package struct MoveItem: DriveCommand {
 
     private func refusal(
         for target: FoundPath, of item: Item, _ source: FoundPath, _ tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         guard let name = self.target.names.last else { return .nameTaken }
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: target.folders) {
             return refusal
@@ -89,7 +89,7 @@ package struct MoveItem: DriveCommand {
 
     private func move(
         _ item: Item, from source: FoundPath, to target: FoundPath, _ tree: DriveTree
-    ) throws(StoreFault) -> DriveOutcome {
+    ) throws(StoreError) -> DriveOutcome {
         guard let name = self.target.names.last else { brokenInvariant("refused before") }
         tree.takeOut(item, of: source.folders)
         // Each change writes the folders above it, so they are read again.
@@ -97,7 +97,7 @@ package struct MoveItem: DriveCommand {
             ItemPath(from: target.folders[target.folders.count - 1].number))
         guard let folder = above.item else { brokenInvariant("the folder was found before") }
         let folders = try tree.createFolders(
-            target.missing.dropLast(), in: above.folders + [folder], by: self.subject.person)
+            target.missing.dropLast(), in: above.folders + [folder], by: self.subject.user)
         var moved = item
         moved.folder = folders[folders.count - 1].number
         moved.name = name
@@ -109,7 +109,7 @@ package struct MoveItem: DriveCommand {
             let left = source.items.filter { old in !folders.contains { $0.number == old.number } }
             moved.shared = left.compactMap(\.shared).max { $0.change < $1.change }
         }
-        moved.change(by: self.subject.person, tree.entry)
+        moved.change(by: self.subject.user, tree.entry)
         try tree.write(moved, from: item)
         tree.atomicSave.noteRename(of: item, to: moved)
         let marked = tree.mark(folders, FolderDifference(of: moved, isAdded: true))
@@ -128,7 +128,7 @@ extension MoveItem: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let source = try ItemPath(from: &reader)

@@ -17,7 +17,7 @@ package struct PathsQuery: Query {
 
     package var slot: Slot? { self.list.bucket.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<ObjectPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<ObjectPage> {
         let drive = view.drive(self.list.bucket)
         guard let owner = try drive.owner(), let root = try drive.item(.root) else {
             return .noSuchBucket
@@ -37,7 +37,7 @@ extension PathsQuery: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let list = try ListObjects(from: &reader)
         self.init(list, for: try Subject(from: &reader))
     }
@@ -55,7 +55,7 @@ private struct PathListing {
 
     private static let slash = UInt8(ascii: "/")
     /// The MD5 of nothing, as S3 has it for an empty object.
-    private static let emptyTag = EntityTag("d41d8cd98f00b204e9800998ecf8427e")
+    private static let emptyTag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e")
 
     init(_ drive: DriveView, _ list: ListObjects) {
         self.drive = drive
@@ -71,7 +71,7 @@ private struct PathListing {
     }
 
     /// Adds what is in a folder. False when the page is full.
-    mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreFault) -> Bool {
+    mutating func visit(_ folder: Item, path: [UInt8]) throws(StoreError) -> Bool {
         var last: [UInt8]?
         var batchCount = self.limit + 1
         while true {
@@ -86,7 +86,7 @@ private struct PathListing {
         }
     }
 
-    private mutating func add(_ child: Child) throws(StoreFault) -> Bool {
+    private mutating func add(_ child: Child) throws(StoreError) -> Bool {
         let common = CatalogView.commonPrefix(
             of: child.path[...], behind: self.list.prefix.count, self.list.delimiter)
         if let common {
@@ -112,13 +112,13 @@ private struct PathListing {
             item.file.map { ListedObject(child.path, $0.head) }
                 ?? ListedObject(
                     key: key, version: item.revision, size: 0, modified: item.updated,
-                    entityTag: emptyTag, checksums: []))
+                    etag: emptyTag, checksums: []))
         self.end = .after(child.path)
         return true
     }
 
     /// Whether anything below a common prefix comes after the start, which may be one of the last paths there.
-    private func hasPathsAfterStart(below common: [UInt8]) throws(StoreFault) -> Bool {
+    private func hasPathsAfterStart(below common: [UInt8]) throws(StoreError) -> Bool {
         guard case .after(let key) = self.list.start, key.starts(with: common),
             let root = try self.drive.item(.root)
         else { return true }
@@ -143,7 +143,7 @@ private struct PathListing {
     /// children the folder has.
     private func children(
         of folder: Item, _ path: [UInt8], after last: [UInt8]?, maxCount: Int
-    ) throws(StoreFault) -> [Child] {
+    ) throws(StoreError) -> [Child] {
         let prefix = CatalogKeys.children(of: folder.number, in: self.drive.name)
         let cursor = self.drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var children: [Child] = []

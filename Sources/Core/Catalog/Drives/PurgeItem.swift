@@ -20,7 +20,7 @@ package struct PurgeItem: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(ItemPath(from: self.item))
         guard let item = found.item,
@@ -44,7 +44,7 @@ extension PurgeItem: WireMessage {
         writer.write(self.item.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(ItemNumber(rawValue: try reader.read()), in: drive, by: subject)

@@ -35,7 +35,7 @@ package struct PutFile: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive),
             let bucket = try entry.anyBucket(self.drive)
         else { return .driveRefused(.noSuchDrive) }
@@ -84,7 +84,7 @@ package struct PutFile: DriveCommand {
             head: ObjectHead(
                 version: entry.version, manifest: manifest,
                 isInline: self.content.isInline, sealedFor: bucket.version,
-                size: self.file.size, modified: entry.now, entityTag: self.file.entityTag,
+                size: self.file.size, modified: entry.now, etag: self.file.etag,
                 sha256: self.file.sha256, checksums: self.file.checksums,
                 attributes: self.file.attributes),
             details: self.file.details)
@@ -98,7 +98,7 @@ package struct PutFile: DriveCommand {
 
     private func refusalOfSize(
         at found: FoundPath, in tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if let imported { return try imported.refusal(ofSize: self.file.size, at: found, in: tree) }
         var held: UInt64 = 0
         if case .upload(let id, _, _, _) = self.content {
@@ -109,7 +109,7 @@ package struct PutFile: DriveCommand {
 
     private func refusal(
         for found: FoundPath, in tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
             return refusal
         }
@@ -156,7 +156,7 @@ extension FileContent: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .object(try ObjectContent(from: &reader))
@@ -177,19 +177,19 @@ extension FileContent: WireMessage {
 /// What is stored of a file beside its bytes.
 package struct NewFile: Equatable, Sendable {
     package let size: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let attributes: ObjectAttributes
     package let details: FileDetails
 
     package init(
-        size: UInt64, entityTag: EntityTag, sha256: [UInt8]? = nil,
+        size: UInt64, etag: ObjectETag, sha256: [UInt8]? = nil,
         checksums: [ObjectChecksum] = [], attributes: ObjectAttributes = ObjectAttributes(),
         details: FileDetails = FileDetails()
     ) {
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.attributes = attributes
@@ -204,12 +204,12 @@ extension DriveTree {
     func store(
         _ file: StoredFile, at found: FoundPath, _ missingFolders: MissingFolders,
         by subject: Subject, number: ItemNumber? = nil
-    ) throws(StoreFault) -> DriveOutcome {
+    ) throws(StoreError) -> DriveOutcome {
         if let before = found.item {
             try self.keepVersion(of: before)
             var item = before
             item.content = .file(file)
-            item.change(by: subject.person, self.entry)
+            item.change(by: subject.user, self.entry)
             try self.write(item, from: before)
             self.mark(found.folders, FolderDifference(from: before.bytes, to: item.bytes))
             return try self.changed(item, in: found.folders, for: subject, as: .changed)
@@ -221,18 +221,18 @@ extension DriveTree {
             brokenInvariant("a path without an item lacks a name")
         }
         let folders = try self.createFolders(
-            found.missing.dropLast(), in: found.folders, by: subject.person,
+            found.missing.dropLast(), in: found.folders, by: subject.user,
             isForPath: missingFolders == .madeForPath)
         let made = try self.create(
-            name, in: folders, by: subject.person, .file(file), number: number)
+            name, in: folders, by: subject.user, .file(file), number: number)
         return try self.changed(made.item, in: made.folders, for: subject, as: .created)
     }
 }
 
 extension Item {
-    mutating func change(by person: PersonName, _ entry: OpenEntry) {
+    mutating func change(by user: UserName, _ entry: OpenEntry) {
         self.updated = entry.now
-        self.updatedBy = person
+        self.updatedBy = user
         self.note(entry.version)
     }
 }
@@ -249,7 +249,7 @@ extension PutFile: WireMessage {
         if let imported { writer.write(imported) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
@@ -269,16 +269,16 @@ extension PutFile: WireMessage {
 extension NewFile: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.attributes)
         writer.write(self.details)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            size: try reader.read(), entityTag: try EntityTag(from: &reader),
+            size: try reader.read(), etag: try ObjectETag(from: &reader),
             sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject),

@@ -5,7 +5,7 @@ internal import Wire
 /// Stores many small files of a drive. Each is stored or refused by itself, as if by a `PutFile` of its own.
 ///
 /// One command for many files leaves one result in the session, and one entry in the audit log for each folder.
-package struct PutFiles: UserCommand {
+package struct PutFiles: SubjectCommand {
     package static let rules = CommandRules(
         tag: 90, scope: .dataGroups, proposer: .anyNode, grows: true)
 
@@ -53,7 +53,7 @@ package struct PutFiles: UserCommand {
         Outcome(files: self.files.map { _ in .refused(reason) })
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard entry.hasVersions(for: self.files.count) else {
             return self.outcome(refusedFor: .limitReached)
         }
@@ -91,7 +91,7 @@ package struct PutFiles: UserCommand {
 
     private func audit(
         _ folders: [(folder: ItemNumber, action: AuditAction, count: UInt32)], in entry: OpenEntry
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         guard self.subject.origin != nil, let tree = try entry.tree(of: self.drive) else { return }
         for (place, folder) in folders.enumerated() {
             let item = try tree.view.item(folder.folder)
@@ -110,7 +110,7 @@ extension PutFiles: WireMessage {
         writer.writeMessages(self.files)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(
@@ -126,7 +126,7 @@ extension PutFiles.File: WireMessage {
         writer.write(self.content)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let path = try ItemPath(from: &reader)
         let at = reader.offset
         let file = try NewFile(from: &reader)
@@ -143,7 +143,7 @@ extension PutFiles.Outcome {
         writer.write(tag: 99) { $0.writeMessages(self.files) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         guard try reader.read(UInt8.self) == 99 else { throw reader.unknownOutcome }
         self.files = try reader.readMessages(
             field: "files", limit: CatalogLimits.filesPerCommand)
@@ -165,7 +165,7 @@ extension PutFiles.FileOutcome: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:

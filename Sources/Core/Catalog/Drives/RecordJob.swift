@@ -29,7 +29,7 @@ package struct RecordJob: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             switch try reader.read(UInt8.self) {
             case 94: self = .jobRecorded(at: try reader.readTimestamp())
             case 95: self = .jobTakenOver
@@ -39,16 +39,16 @@ package struct RecordJob: Command {
         }
     }
 
-    package var slot: Slot? { self.job.person.slot }
+    package var slot: Slot? { self.job.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        let key = CatalogKeys.job(self.job.id, of: self.job.person)
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = CatalogKeys.job(self.job.id, of: self.job.user)
         let present = try entry.view.row(CatalogFamilies.rows, key, as: DriveJob.self)
         if let present {
             guard present.updated == self.known, present.state == .running else {
                 return .jobTakenOver
             }
-        } else if try entry.view.jobs(of: self.job.person).count >= CatalogLimits.jobsPerPerson {
+        } else if try entry.view.jobs(of: self.job.user).count >= CatalogLimits.jobsPerUser {
             return .limitReached
         }
         var job = self.job
@@ -65,7 +65,7 @@ extension RecordJob: WireMessage {
         writer.write(self.known)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let job = try DriveJob(from: &reader)
         self.init(job, known: try reader.readTimestamp())
     }

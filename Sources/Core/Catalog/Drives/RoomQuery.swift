@@ -23,7 +23,7 @@ package struct RoomQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<Room> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Room> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let row = try drive.row() else { return .noSuchBucket }
         let found = try drive.find(self.path)
@@ -54,7 +54,7 @@ extension RoomQuery: WireMessage {
         writer.write(self.sizeBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
@@ -67,7 +67,7 @@ extension Room: WireMessage {
         writer.write(self.refusal?.rawValue ?? 0)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let refusal = try reader.read(UInt8.self)
         guard refusal == 0 || DriveRefusal(rawValue: refusal) != nil else {

@@ -18,7 +18,7 @@ package struct SearchQuery: Query {
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
-    private static let mostItems = 20_000
+    private static let maxItems = 20_000
 
     package init(
         for text: [UInt8], below folder: ItemPath, in drive: BucketName,
@@ -35,7 +35,7 @@ package struct SearchQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<SearchPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SearchPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.folder)
@@ -46,7 +46,7 @@ package struct SearchQuery: Query {
         let steps = try drive.countOfSteps(self.start.lazy.map(\.folder), from: folder.number)
         var places = steps == 0 ? [SearchPlace(folder: folder.number)] : Array(self.start[..<steps])
         var read = 0
-        while let place = places.last, page.items.count < self.limit, read < Self.mostItems {
+        while let place = places.last, page.items.count < self.limit, read < Self.maxItems {
             // A folder that was moved or deleted since the page before has left the search.
             guard let item = try drive.item(place.folder), item.isPresent,
                 let above = try drive.folders(above: item)
@@ -58,7 +58,7 @@ package struct SearchQuery: Query {
             let cursor = view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
             if let after = place.after { cursor.seek(prefix + after + [0]) }
             var entered = false
-            while page.items.count < self.limit, read < Self.mostItems, !entered {
+            while page.items.count < self.limit, read < Self.maxItems, !entered {
                 guard let row = try cursor.next() else { break }
                 read += 1
                 let child: Item = try CatalogView.decode(
@@ -72,7 +72,7 @@ package struct SearchQuery: Query {
                     entered = true
                 }
             }
-            let isFull = page.items.count >= self.limit || read >= Self.mostItems
+            let isFull = page.items.count >= self.limit || read >= Self.maxItems
             if !entered, !isFull { places.removeLast() }
         }
         page.next = places
@@ -105,7 +105,7 @@ extension SearchQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let folder = try ItemPath(from: &reader)
@@ -124,7 +124,7 @@ extension SearchPage: WireMessage {
         writer.writeMessages(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
         self.next = try reader.readMessages(field: "places", limit: CatalogLimits.itemDepth)
     }
@@ -136,9 +136,9 @@ extension SearchPlace: WireMessage {
         writer.writeOptional(self.after) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(folder: ItemNumber(rawValue: try reader.read()))
-        self.after = try reader.readOptional { (reader) throws(FormatFault) in
+        self.after = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(
                     field: "key of a name", limit: CatalogLimits.itemKeyBytes.upperBound))

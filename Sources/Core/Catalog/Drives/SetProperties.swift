@@ -29,7 +29,7 @@ package struct SetProperties: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
@@ -40,7 +40,7 @@ package struct SetProperties: DriveCommand {
         guard self.precondition.holds(for: item) else { return .driveRefused(.changed) }
         var changed = item
         changed.properties = self.properties
-        changed.change(by: self.subject.person, entry)
+        changed.change(by: self.subject.user, entry)
         try tree.write(changed, from: item)
         let folders = tree.mark(found.folders, FolderDifference())
         return try tree.changed(changed, in: folders, for: self.subject, as: .changed)
@@ -56,7 +56,7 @@ extension SetProperties: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)

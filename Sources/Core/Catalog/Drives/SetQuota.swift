@@ -25,7 +25,7 @@ package struct SetQuota: Command {
 
     package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOfAdministrator }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .noSuchBucket }
         tree.drive.quotaBytes = self.quotaBytes
         return .quotaSet
@@ -38,10 +38,10 @@ extension SetQuota: WireMessage {
         writer.writeOptional(self.quotaBytes) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(
-            try reader.readOptional { (reader) throws(FormatFault) in try reader.read() },
+            try reader.readOptional { (reader) throws(FormatError) in try reader.read() },
             of: drive)
     }
 }

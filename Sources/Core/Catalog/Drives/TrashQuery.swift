@@ -29,7 +29,7 @@ package struct TrashQuery: Query {
     /// A user who sees little of a large trash gets it in short pages.
     private static let maxRows = 150_000
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<TrashPage> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<TrashPage> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let prefix = CatalogKeys.trash(of: self.drive)
@@ -62,10 +62,10 @@ package struct TrashQuery: Query {
         return .found(page)
     }
 
-    private static func place(ofKey key: [UInt8], prefixBytes: Int) throws(StoreFault) -> TrashPlace
+    private static func place(ofKey key: [UInt8], prefixBytes: Int) throws(StoreError) -> TrashPlace
     {
         var reader = KeyReader(Array(key.dropFirst(prefixBytes)))
-        do throws(FormatFault) {
+        do throws(FormatError) {
             let milliseconds: Int64 = try reader.readDescending()
             return TrashPlace(
                 deleted: Timestamp(milliseconds: milliseconds), item: ItemNumber(atEndOf: key))
@@ -99,7 +99,7 @@ extension TrashQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(
@@ -114,7 +114,7 @@ extension TrashPlace: WireMessage {
         writer.write(self.item.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             deleted: try reader.readTimestamp(), item: ItemNumber(rawValue: try reader.read()))
     }
@@ -126,7 +126,7 @@ extension TrashPage: WireMessage {
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.items = try reader.readMessages(field: "items", limit: CatalogLimits.listPage)
         self.next = try reader.readOptionalMessage()
     }

@@ -4,10 +4,10 @@ internal import Primitives
 /// Uploaders put files into a folder and see nothing of it. So no answer may depend on what is there.
 extension DriveTree {
     /// The place for a file of an uploader. Its name is free: if a file has the one that was asked for, the new file gets
-    /// another. Nil if the person may see the folder, or if the path is not just names in that folder.
+    /// another. Nil if the user may see the folder, or if the path is not just names in that folder.
     func freePlace(
         for path: ItemPath, _ found: FoundPath, makesFolders: Bool, sentBy subject: Subject
-    ) throws(StoreFault) -> FoundPath? {
+    ) throws(StoreError) -> FoundPath? {
         guard path.names.count == 1 || makesFolders && path.names.count > 1,
             let name = path.names.last,
             let start = found.folders.lastIndex(where: { $0.number == path.start }),
@@ -25,7 +25,7 @@ extension DriveTree {
     /// The place for a file whose path has folders. A folder that is there already is used, even if somebody else made it.
     private func freePlace(
         for names: [ItemName], below top: [Item]
-    ) throws(StoreFault) -> FoundPath? {
+    ) throws(StoreError) -> FoundPath? {
         var (folders, missing) = (top, names[...])
         while let name = missing.first, let folder = folders.last,
             let item = try self.view.item(at: .child(of: folder.number, key: name.key))
@@ -58,13 +58,13 @@ extension DriveTree {
 
     /// Whether somebody may put files into these folders, and not change what is there. Most uploaders see nothing of it,
     /// but some may view it as well.
-    func isUploader(_ subject: Subject, in folders: [Item]) throws(StoreFault) -> Bool {
+    func isUploader(_ subject: Subject, in folders: [Item]) throws(StoreError) -> Bool {
         guard let rights = try self.rights(of: subject, to: folders) else { return false }
         return rights.mayAdd && rights.role < .editor
     }
 
     /// A free place in the same folder, for a file whose name was taken meanwhile.
-    func place(beside found: FoundPath, _ name: ItemName) throws(StoreFault) -> FoundPath {
+    func place(beside found: FoundPath, _ name: ItemName) throws(StoreError) -> FoundPath {
         guard let folder = found.folders.last else { brokenInvariant("a name is in a folder") }
         let free = try self.otherName(for: name, first: self.drive.nextItem, in: folder)
         return FoundPath(folders: found.folders, item: nil, missing: [free.name])
@@ -78,7 +78,7 @@ extension DriveTree {
     /// command's position in the log, which changes with every attempt.
     private func otherName(
         for name: ItemName, first: ItemNumber, in folder: Item, acceptsFolder: Bool = false
-    ) throws(StoreFault) -> (name: ItemName, folder: Item?) {
+    ) throws(StoreError) -> (name: ItemName, folder: Item?) {
         for attempt in 0..<Self.maxNameAttempts {
             let later = ItemNumber(rawValue: self.entry.version.rawValue &+ attempt)
             let other = name.numbered(attempt == 0 ? first : later)

@@ -12,7 +12,7 @@ struct WriteRules {
     /// Returns why an item may not be written, or `nil` if it may.
     ///
     /// - Parameter before: The item's previous state, or `nil` if it is new.
-    func violation(writing item: Item, over before: Item?) throws(StoreFault) -> DriveRefusal? {
+    func violation(writing item: Item, over before: Item?) throws(StoreError) -> DriveRefusal? {
         guard let folders = try self.tree.view.folders(above: item) else { return .noSuchItem }
         // Nothing in the trash changes, except by leaving it.
         if before?.place == item.place, !item.isPresent || !folders.allSatisfy(\.isPresent) {
@@ -28,7 +28,7 @@ struct WriteRules {
 
     private func violation(
         placing item: Item, in folders: [Item]
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if !folders.allSatisfy(\.isPresent) { return .noSuchItem }
         if !folders.allSatisfy(\.isFolder) { return .wrongKind }
         if folders.contains(where: { $0.number == item.number }) { return .insideItself }
@@ -38,13 +38,13 @@ struct WriteRules {
 
     private func permits(
         _ item: Item, over before: Item?, in folders: [Item]
-    ) throws(StoreFault) -> Bool {
+    ) throws(StoreError) -> Bool {
         guard let command = self.tree.entry.command else { return true }
         // A command that acts for no user must come from a leader or an operator.
-        guard let subject = (command as? any UserCommand)?.subject else {
+        guard let subject = (command as? any SubjectCommand)?.subject else {
             return command.proposer != .anyNode
         }
-        func mayEdit(_ items: [Item]?) throws(StoreFault) -> Bool {
+        func mayEdit(_ items: [Item]?) throws(StoreError) -> Bool {
             try self.tree.refusal(of: subject, as: .editor, on: items ?? []) == nil
         }
         guard let before else {

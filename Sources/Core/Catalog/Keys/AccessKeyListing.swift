@@ -21,7 +21,7 @@ extension ListAccessKeys: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.accessKeyPage))

@@ -17,7 +17,7 @@ package struct AccessKeyQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<AccessKey> {
+    ) throws(StoreError) -> QueryResult<AccessKey> {
         try view.accessKey(self.id).map { .found($0) } ?? .absent
     }
 
@@ -31,7 +31,7 @@ extension AccessKeyQuery: WireMessage {
         writer.write(self.id)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try AccessKeyID(from: &reader))
     }
 }

@@ -9,7 +9,7 @@ enum AccessKeyRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let accessKey = try AccessKey(decoding: value)
         try self.check(key, is: CatalogKeys.accessKey(accessKey.id))
         return SlotRowTraces(secret: accessKey.wrappedSecret)

@@ -15,7 +15,7 @@ package struct AccessKeysQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<AccessKeyPage> {
+    ) throws(StoreError) -> QueryResult<AccessKeyPage> {
         .found(AccessKeyPage(try view.accessKeys(self.list), of: try view.ownedSlots()))
     }
 
@@ -29,7 +29,7 @@ extension AccessKeysQuery: WireMessage {
         writer.write(self.list)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListAccessKeys(from: &reader))
     }
 }
@@ -51,7 +51,7 @@ extension AccessKeyPage: WireMessage {
         writer.write(self.slots)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try reader.readMessages(field: "access keys", limit: CatalogLimits.accessKeyPage),
             of: try SlotTally(from: &reader))

@@ -20,7 +20,7 @@ package struct AddLinkKey: Command {
         case limitReached = 5
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let keys = try entry.view.linkKeys()
         if let present = keys.first(where: { $0.id == self.key.id }) {
             return present == self.key ? .linkKeyAdded : .linkKeyTaken
@@ -37,7 +37,7 @@ package struct AddLinkKey: Command {
 extension AddLinkKey: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.key) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try LinkKey(from: &reader))
     }
 }

@@ -4,7 +4,7 @@ internal import Wire
 
 /// The wrapped secrets of a group.
 extension CatalogView {
-    package func masterKeys() throws(StoreFault) -> MasterKeys {
+    package func masterKeys() throws(StoreError) -> MasterKeys {
         try self.row(CatalogFamilies.rows, CatalogKeys.masterKeys) ?? MasterKeys()
     }
 
@@ -21,7 +21,7 @@ extension CatalogView {
     /// - Parameter limit: how many rows to read at most.
     package func secrets(
         notUnder key: MasterKeyID, from start: [UInt8]?, rows limit: Int
-    ) throws(StoreFault) -> SecretPage {
+    ) throws(StoreError) -> SecretPage {
         var page = SecretPage()
         var seen = 0
         for prefix in CatalogKeys.secrets {
@@ -47,8 +47,8 @@ extension CatalogView {
     }
 
     /// Nil for the row of a cluster whose first access key has moved to its data group.
-    private static func secret(of pair: KeyValue) throws(StoreFault) -> StoredSecret? {
-        func row<Row: WireMessage>(_ type: Row.Type) throws(StoreFault) -> Row {
+    private static func secret(of pair: KeyValue) throws(StoreError) -> StoredSecret? {
+        func row<Row: WireMessage>(_ type: Row.Type) throws(StoreError) -> Row {
             try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
         }
         if pair.key.starts(with: CatalogKeys.buckets) {
@@ -63,13 +63,13 @@ extension CatalogView {
             let key = try row(LinkKey.self)
             return StoredSecret(place: .linkKey(key.id), envelope: key.wrappedPrivateKey)
         }
-        if pair.key.starts(with: CatalogKeys.secondFactors) {
-            let person: PersonName
-            do throws(FormatFault) {
-                person = try CatalogKeys.person(ofSecondFactor: pair.key)
-            } catch { throw .corrupt("\(Hex.encode(pair.key)) names no person: \(error)") }
+        if pair.key.starts(with: CatalogKeys.twoFactors) {
+            let user: UserName
+            do throws(FormatError) {
+                user = try CatalogKeys.user(ofTwoFactor: pair.key)
+            } catch { throw .corrupt("\(Hex.encode(pair.key)) names no user: \(error)") }
             return StoredSecret(
-                place: .secondFactor(person), envelope: try row(SecondFactor.self).wrappedSecret)
+                place: .twoFactor(user), envelope: try row(TwoFactor.self).wrappedSecret)
         }
         return try row(Cluster.self).firstAccessKey.map { key in
             StoredSecret(place: .firstAccessKey(key.id), envelope: key.wrappedSecret)

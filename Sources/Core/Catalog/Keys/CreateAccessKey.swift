@@ -24,7 +24,7 @@ package struct CreateAccessKey: Command {
         proof.isOf(self.key.owner) && !self.key.id.isFromOperator
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.accessKey(self.key.id) {
             return present == self.key ? .accessKeyCreated : .accessKeyTaken
         }
@@ -39,7 +39,7 @@ package struct CreateAccessKey: Command {
 extension CreateAccessKey: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.key) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try AccessKey(from: &reader))
     }
 }

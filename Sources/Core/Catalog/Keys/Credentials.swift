@@ -8,7 +8,7 @@ package struct AccessKey: Equatable, Sendable {
     package let owner: OwnerID
     package private(set) var state: AccessKeyState
     package private(set) var wrappedSecret: [UInt8]
-    /// The owner's `Person.keyEpoch` when the key was created; 0 if the owner was no user.
+    /// The owner's `User.keyEpoch` when the key was created; 0 if the owner was no user.
     package let epoch: UInt32
 
     package init(
@@ -29,7 +29,7 @@ extension AccessKey {
     /// Whether a new password of the owner has revoked the key. Keys for backups are exempt.
     ///
     /// - Parameter user: The key's owner, or `nil` if the owner is no user.
-    package func isRevoked(by user: Person?) -> Bool {
+    package func isRevoked(by user: User?) -> Bool {
         !self.id.isForBackup && self.epoch != user?.keyEpoch ?? 0
     }
 
@@ -109,7 +109,7 @@ extension AccessKey: WireMessage {
         if self.epoch != 0 { writer.write(self.epoch) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithEpoch)
         let id = try AccessKeyID(from: &reader)
         let owner = try OwnerID(from: &reader)
@@ -123,7 +123,7 @@ extension AccessKey: WireMessage {
 }
 
 extension AccessKeyState {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let state = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "access key state", offset: at)
@@ -146,7 +146,7 @@ extension LinkKey: WireMessage {
         if let grant = self.grant { writer.write(grant) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == Self.formatVersion || version == Self.grantedFormatVersion else {
             throw .unknownVersion(Int(version))

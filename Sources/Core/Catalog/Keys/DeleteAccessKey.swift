@@ -16,7 +16,7 @@ package struct DeleteAccessKey: Command {
 
     package var slot: Slot? { self.id.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.accessKey(self.id) {
             try entry.secrets.count(present.wrappedSecret, isAdded: false)
         }
@@ -28,7 +28,7 @@ package struct DeleteAccessKey: Command {
 extension DeleteAccessKey: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.id) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try AccessKeyID(from: &reader))
     }
 }

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Deletes an access key if it belongs to this owner. So people can end their own keys.
+/// Deletes an access key if it belongs to this owner. So users can end their own keys.
 package struct DeleteOwnAccessKey: Command {
     package static let rules = CommandRules(
         tag: 10, scope: .dataGroups, proposer: .operator, mayRepeat: true)
@@ -24,7 +24,7 @@ package struct DeleteOwnAccessKey: Command {
 
     package func isAllowed(to proof: PersonalProof) -> Bool { proof.isOf(self.owner) }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id), key.owner == self.owner else {
             return .noSuchAccessKey
         }
@@ -39,7 +39,7 @@ extension DeleteOwnAccessKey: WireMessage {
         writer.write(self.owner)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let id = try AccessKeyID(from: &reader)
         self.init(id, of: try OwnerID(from: &reader))
     }

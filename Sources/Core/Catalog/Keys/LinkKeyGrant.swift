@@ -41,12 +41,12 @@ extension LinkKeyGrant: WireMessage {
         writer.write(self.onlySHA256)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let owner = try OwnerID(from: &reader)
         let prefixes = try reader.readArray(
             field: "prefixes", limit: CatalogLimits.linkKeyPrefixes
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             try reader.readString(field: "prefix", limit: CatalogLimits.linkKeyPrefixBytes)
         }
         let onlySHA256 = try reader.readBool(field: "only SHA-256")

@@ -11,7 +11,7 @@ package struct LinkKeysQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[LinkKey]> {
+    ) throws(StoreError) -> QueryResult<[LinkKey]> {
         .found(try view.linkKeys())
     }
 
@@ -25,7 +25,7 @@ package struct LinkKeysQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [LinkKey] {
+    ) throws(FormatError) -> [LinkKey] {
         try reader.readMessages(field: "link keys", limit: CatalogLimits.linkKeys)
     }
 }
@@ -34,7 +34,7 @@ extension LinkKeysQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

@@ -95,7 +95,7 @@ package enum SecretPlace: Hashable, Sendable {
     case linkKey(String)
     /// In the cluster's row of group 0, until the data group has the key.
     case firstAccessKey(AccessKeyID)
-    case secondFactor(PersonName)
+    case twoFactor(UserName)
 }
 
 /// A wrapped secret and its place.
@@ -138,24 +138,24 @@ extension MasterKeys: WireMessage {
         writer.writeArray(self.retired) { $0.writeRaw($1.bytes) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
             generation: try reader.read(),
-            wrapping: try reader.readOptional { (reader) throws(FormatFault) in
+            wrapping: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readMasterKeyID()
             },
             secrets: try reader.readArray(
                 field: "secret counts", limit: CatalogLimits.masterKeys
-            ) { (reader) throws(FormatFault) in
+            ) { (reader) throws(FormatError) in
                 SecretCount(key: try reader.readMasterKeyID(), count: try reader.read())
             },
             former: try reader.readArray(
                 field: "former keys", limit: CatalogLimits.masterKeys
-            ) { (reader) throws(FormatFault) in try reader.readMasterKeyID() },
+            ) { (reader) throws(FormatError) in try reader.readMasterKeyID() },
             retired: try reader.readArray(
                 field: "retired keys", limit: CatalogLimits.masterKeys
-            ) { (reader) throws(FormatFault) in try reader.readMasterKeyID() })
+            ) { (reader) throws(FormatError) in try reader.readMasterKeyID() })
     }
 }
 
@@ -167,11 +167,11 @@ extension SecretPlace: WireMessage {
         case .accessKey(let id): writer.write(tag: 2) { $0.write(id) }
         case .linkKey(let id): writer.write(tag: 3) { $0.writeString(id) }
         case .firstAccessKey(let id): writer.write(tag: 4) { $0.write(id) }
-        case .secondFactor(let person): writer.write(tag: 5) { $0.write(person) }
+        case .twoFactor(let user): writer.write(tag: 5) { $0.write(user) }
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .bucket(try BucketName(from: &reader))
@@ -180,7 +180,7 @@ extension SecretPlace: WireMessage {
             self = .linkKey(
                 try reader.readString(field: "link key", bounds: CatalogLimits.linkKeyIDBytes))
         case 4: self = .firstAccessKey(try AccessKeyID(from: &reader))
-        case 5: self = .secondFactor(try PersonName(from: &reader))
+        case 5: self = .twoFactor(try UserName(from: &reader))
         default: throw .invalid(field: "place of a secret", offset: at)
         }
     }
@@ -193,7 +193,7 @@ extension RewrappedSecret: WireMessage {
         writer.writeBytes(self.new)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let limit = CatalogLimits.wrappedBytes
         self.init(
             place: try SecretPlace(from: &reader),
@@ -203,7 +203,7 @@ extension RewrappedSecret: WireMessage {
 }
 
 extension ByteReader {
-    mutating func readMasterKeyID() throws(FormatFault) -> MasterKeyID {
+    mutating func readMasterKeyID() throws(FormatError) -> MasterKeyID {
         let at = self.offset
         let bytes = Array(try self.readRaw(MasterKeyID.sizeBytes))
         guard let id = MasterKeyID(bytes: bytes) else {

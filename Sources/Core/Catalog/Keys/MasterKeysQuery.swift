@@ -11,7 +11,7 @@ package struct MasterKeysQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<MasterKeys> {
+    ) throws(StoreError) -> QueryResult<MasterKeys> {
         .found(try view.masterKeys())
     }
 }
@@ -20,7 +20,7 @@ extension MasterKeysQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

@@ -14,7 +14,7 @@ package struct RemoveLinkKey: Command {
         case linkKeyRemoved = 76
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.linkKeys().first(where: { $0.id == self.id }) {
             try entry.secrets.count(present.wrappedPrivateKey, isAdded: false)
         }
@@ -26,7 +26,7 @@ package struct RemoveLinkKey: Command {
 extension RemoveLinkKey: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.id) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             id: try reader.readString(field: "link key", bounds: CatalogLimits.linkKeyIDBytes))
     }

@@ -27,7 +27,7 @@ package struct RetireMasterKey: Command {
         case masterKeyNeeded = 197
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         if keys.retired.contains(self.key) { return .masterKeyRetired }
         let table = try entry.view.groupTable()
@@ -51,7 +51,7 @@ extension RetireMasterKey: WireMessage {
         writer.write(self.tableVersion)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(key: try reader.readMasterKeyID(), tableVersion: try reader.read())
     }
 }

@@ -21,13 +21,13 @@ package struct RewrapSecrets: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             guard try reader.read(UInt8.self) == 195 else { throw reader.unknownOutcome }
             self = .secretsRewrapped(count: try reader.read())
         }
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         var count: UInt32 = 0
         for secret in self.secrets {
@@ -47,7 +47,7 @@ package struct RewrapSecrets: Command {
 extension RewrapSecrets: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.secrets) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try reader.readMessages(field: "secrets", limit: CatalogLimits.secretsPerCommand))
     }

@@ -9,7 +9,7 @@ struct Secrets {
     /// Nil if a command may add this secret.
     func refusal<Outcome: SecretOutcome>(
         of envelope: [UInt8]
-    ) throws(StoreFault) -> Outcome? {
+    ) throws(StoreError) -> Outcome? {
         guard let key = WrappedSecret.masterKey(of: envelope) else { return nil }
         let keys = try self.entry.view.masterKeys()
         if (keys.former + keys.retired).contains(key) { return .wrongMasterKey }
@@ -18,7 +18,7 @@ struct Secrets {
     }
 
     /// Must be called when a secret was added to the group's rows, or was removed from them.
-    func count(_ envelope: [UInt8], isAdded: Bool) throws(StoreFault) {
+    func count(_ envelope: [UInt8], isAdded: Bool) throws(StoreError) {
         guard WrappedSecret.masterKey(of: envelope) != nil else { return }
         var keys = try self.entry.view.masterKeys()
         keys.count(envelope, isAdded: isAdded)
@@ -31,7 +31,7 @@ struct Secrets {
 
     /// Replaces a secret with the same one under another master key. Returns false if the row no
     /// longer contains the old secret.
-    func replace(_ secret: RewrappedSecret) throws(StoreFault) -> Bool {
+    func replace(_ secret: RewrappedSecret) throws(StoreError) -> Bool {
         let (entry, rows) = (self.entry, CatalogFamilies.rows)
         switch secret.place {
         case .bucket(let name):
@@ -58,12 +58,12 @@ struct Secrets {
                 firstAccessKey: key.with(wrappedSecret: secret.new)
             ).row
             entry.put(rows, CatalogKeys.cluster, row)
-        case .secondFactor(let person):
-            guard let factor = try entry.view.people.secondFactor(of: person),
+        case .twoFactor(let user):
+            guard let factor = try entry.view.users.twoFactor(of: user),
                 factor.wrappedSecret == secret.old
             else { return false }
             entry.put(
-                rows, CatalogKeys.secondFactor(of: person),
+                rows, CatalogKeys.twoFactor(of: user),
                 factor.with(wrappedSecret: secret.new).encoded)
         }
         return true

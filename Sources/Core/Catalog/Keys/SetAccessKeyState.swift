@@ -22,7 +22,7 @@ package struct SetAccessKeyState: Command {
 
     package var slot: Slot? { self.id.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let key = try entry.view.accessKey(self.id) else { return .noSuchAccessKey }
         entry.put(
             CatalogFamilies.rows, CatalogKeys.accessKey(self.id), key.with(self.state).row)
@@ -36,7 +36,7 @@ extension SetAccessKeyState: WireMessage {
         writer.write(self.state.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(id: try AccessKeyID(from: &reader), state: try AccessKeyState(from: &reader))
     }
 }

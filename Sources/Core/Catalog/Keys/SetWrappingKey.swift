@@ -27,7 +27,7 @@ package struct SetWrappingKey: Command {
         case wrappingKeyKept(generation: UInt64)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var keys = try entry.view.masterKeys()
         if keys.generation == self.generation, keys.wrapping == self.key {
             return .wrappingKeySet(generation: keys.generation)
@@ -53,12 +53,12 @@ extension SetWrappingKey: WireMessage {
         writer.writeArray(self.former) { $0.writeRaw($1.bytes) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             generation: try reader.read(), key: try reader.readMasterKeyID(),
             former: try reader.readArray(
                 field: "former keys", limit: CatalogLimits.masterKeys
-            ) { (reader) throws(FormatFault) in try reader.readMasterKeyID() })
+            ) { (reader) throws(FormatError) in try reader.readMasterKeyID() })
     }
 }
 
@@ -70,7 +70,7 @@ extension SetWrappingKey.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 193: self = .wrappingKeySet(generation: try reader.read())
         case 194: self = .wrappingKeyKept(generation: try reader.read())

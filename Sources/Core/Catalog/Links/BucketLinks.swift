@@ -61,7 +61,7 @@ extension BucketLinks: WireMessage {
         writer.write(self.revokedCount)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             epoch: VersionID(rawValue: try reader.read()),
             revision: VersionID(rawValue: try reader.read()), revokedCount: try reader.read())
@@ -74,7 +74,7 @@ extension RevokedLink: WireMessage {
         writer.write(self.number)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(expirySeconds: try reader.read(), number: try reader.read())
     }
 }
@@ -85,7 +85,7 @@ extension RevokedLinks: WireMessage {
         writer.writeMessages(self.revoked)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             links: try BucketLinks(from: &reader),
             revoked: try reader.readMessages(

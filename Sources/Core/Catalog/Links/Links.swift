@@ -12,7 +12,7 @@ struct Links {
         return link.expirySeconds < self.entry.now.seconds - margin
     }
 
-    func deleteRevokedLinks(of bucket: BucketName) throws(StoreFault) {
+    func deleteRevokedLinks(of bucket: BucketName) throws(StoreError) {
         let revoked = try self.entry.view.revokedLinks(
             of: bucket, limit: CatalogLimits.revokedLinksPerBucket)
         for link in revoked {

@@ -17,7 +17,7 @@ package struct RaiseLinkEpoch: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         // The list names links of older epochs, which are all refused from now on.
         try entry.links.deleteRevokedLinks(of: self.bucket)
@@ -30,7 +30,7 @@ package struct RaiseLinkEpoch: Command {
 extension RaiseLinkEpoch: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.bucket) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(of: try BucketName(from: &reader))
     }
 }
@@ -43,7 +43,7 @@ extension RaiseLinkEpoch.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 97: self = .linkEpochRaised(VersionID(rawValue: try reader.read()))
         case 21: self = .noSuchBucket

@@ -26,7 +26,7 @@ package struct RevokeLink: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let rows = CatalogFamilies.rows
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let key = CatalogKeys.revokedLink(self.link, of: self.bucket)
@@ -55,7 +55,7 @@ extension RevokeLink: WireMessage {
         writer.write(self.link)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), link: try RevokedLink(from: &reader))
     }

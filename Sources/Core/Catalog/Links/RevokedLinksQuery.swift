@@ -13,7 +13,7 @@ package struct RevokedLinksQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<RevokedLinks> {
+    ) throws(StoreError) -> QueryResult<RevokedLinks> {
         guard let bucket = try view.bucket(self.bucket) else { return .noSuchBucket }
         let revoked = try view.revokedLinks(
             of: self.bucket, limit: CatalogLimits.revokedLinksPerBucket)
@@ -24,7 +24,7 @@ package struct RevokedLinksQuery: Query {
 extension RevokedLinksQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.bucket) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(of: try BucketName(from: &reader))
     }
 }

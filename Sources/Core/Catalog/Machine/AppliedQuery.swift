@@ -11,7 +11,7 @@ package struct AppliedQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<AppliedPosition> {
+    ) throws(StoreError) -> QueryResult<AppliedPosition> {
         .found(try view.applied() ?? .start)
     }
 }
@@ -20,7 +20,7 @@ extension AppliedQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

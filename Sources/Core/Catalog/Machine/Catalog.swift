@@ -21,12 +21,12 @@ package struct Catalog: Sendable {
     ///   once.
     package func apply(
         payload: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreFault) -> Applied {
+    ) throws(StoreError) -> Applied {
         guard !payload.isEmpty else {
             return try self.applyEmpty(at: index, term: term, reading: reader)
         }
         let entry: CatalogEntry
-        do throws(FormatFault) {
+        do throws(FormatError) {
             entry = try CatalogEntry(decoding: payload)
         } catch {
             return try self.applyEmpty(at: index, term: term, reading: reader)
@@ -36,7 +36,7 @@ package struct Catalog: Sendable {
 
     private func position(
         at index: LogIndex, term: Term, time: Timestamp, reading reader: any OrderedReader
-    ) throws(StoreFault) -> AppliedPosition {
+    ) throws(StoreError) -> AppliedPosition {
         let before = try CatalogView(reader).applied() ?? .start
         invariant(index > before.index, "entry \(index) is applied after \(before.index)")
 
@@ -53,7 +53,7 @@ package struct Catalog: Sendable {
     /// each rollback, so no command runs more than twice.
     package func apply(
         _ entry: CatalogEntry, at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreFault) -> Applied {
+    ) throws(StoreError) -> Applied {
         let position = try self.position(
             at: index, term: term, time: entry.timestamp, reading: reader)
         var savepoint = OpenEntry.Savepoint(over: reader)
@@ -74,7 +74,7 @@ package struct Catalog: Sendable {
     /// this entry on, and every later snapshot contains it.
     package func applyConfiguration(
         _ configuration: [UInt8], at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreFault) -> Applied {
+    ) throws(StoreError) -> Applied {
         let position = try self.position(
             at: index, term: term, time: .init(milliseconds: 0), reading: reader)
         let entry = OpenEntry(group: self.group, position: position, from: .init(over: reader))
@@ -85,7 +85,7 @@ package struct Catalog: Sendable {
     /// Moves the applied position over an entry that holds no commands.
     package func applyEmpty(
         at index: LogIndex, term: Term, reading reader: any OrderedReader
-    ) throws(StoreFault) -> Applied {
+    ) throws(StoreError) -> Applied {
         try self.apply(
             CatalogEntry(timestamp: .init(milliseconds: 0), commands: []), at: index, term: term,
             reading: reader)

@@ -80,7 +80,7 @@ package struct AnyAnswer: Sendable {
         case .value(let value): return (value as? Value<Asked>)?.answer
         case .bytes(let bytes):
             var reader = ByteReader(bytes)
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 if let tag = Asked.rules.answerTag {
                     guard try reader.read(UInt8.self) == tag else { return nil }
                 }
@@ -125,7 +125,7 @@ extension CatalogAnswer: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         var answer = reader
         switch try reader.read(UInt8.self) {
         case 1: self = .slotNotOwned(Epoch(try reader.read()))

@@ -43,7 +43,7 @@ extension CatalogCommand: WireMessage {
         writer.write(self.operation)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let identity = try reader.readOptionalMessage(CommandIdentity.self)
         let at = reader.offset
@@ -62,7 +62,7 @@ extension CommandIdentity: WireMessage {
         writer.write(self.firstUnacknowledged)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let session = SessionID(try reader.read())
         let at = reader.offset
         let sequence = try reader.read(UInt64.self)

@@ -45,14 +45,14 @@ extension CatalogEntry: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let timestamp = try reader.readTimestamp()
         let commands = try reader.readArray(
             field: "commands", limit: CatalogLimits.commandsPerEntry
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             let bytes = try reader.readBytes(field: "command")
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 return try CatalogCommand(decoding: bytes)
             } catch {
                 return CatalogCommand(UnreadableCommand())

@@ -39,10 +39,10 @@ package enum CatalogKeys {
         case drive = 0x49
         case item = 0x4a
         case itemPlace = 0x4b
-        case departure = 0x4c
+        case tombstone = 0x4c
         case fileVersion = 0x4d
-        case person = 0x4e
-        case personSession = 0x4f
+        case user = 0x4e
+        case userSession = 0x4f
         case chunkQueue = 0x60
         case deletion = 0x61
         case owedCopy = 0x62
@@ -52,9 +52,9 @@ package enum CatalogKeys {
         case uploadAge = 0x53
         case completedUpload = 0x54
         case completedUploadAge = 0x55
-        case doomedManifest = 0x56
+        case unreferencedManifest = 0x56
         case fingerprint = 0x57
-        case doomedManifestAge = 0x58
+        case unreferencedManifestAge = 0x58
         case grant = 0x59
         case shareNotice = 0x5a
         case share = 0x5b
@@ -63,14 +63,14 @@ package enum CatalogKeys {
         case team = 0x69
         case audit = 0x6a
         case fileUpload = 0x6b
-        case secondFactor = 0x6c
+        case twoFactor = 0x6c
         case driveJob = 0x6d
         case mounts = 0x6e
-        case picture = 0x6f
+        case thumbnail = 0x6f
         case ending = 0x63
         case itemChange = 0x64
         case driveRemains = 0x65
-        case sessionOfPerson = 0x66
+        case sessionOfUser = 0x66
         case linkOfItem = 0x67
         case remainsAge = 0x68
         case bucketUsage = 0x7b
@@ -102,7 +102,7 @@ package enum CatalogKeys {
     static let accessKeys: [UInt8] = [Kind.accessKey.rawValue]
     /// The prefixes of the keys of all rows that contain wrapped secrets, ascending.
     static let secrets = [
-        Self.cluster, Self.linkKeys, Self.buckets, Self.accessKeys, Self.secondFactors,
+        Self.cluster, Self.linkKeys, Self.buckets, Self.accessKeys, Self.twoFactors,
     ]
 
     static func node(_ id: NodeID) -> [UInt8] { Self.key(.node) { $0.write(id.rawValue) } }
@@ -122,7 +122,7 @@ package enum CatalogKeys {
     }
 
     /// The session and the time of its last use, from a key that `sessionAge` made.
-    static func session(ofAge key: [UInt8]) throws(FormatFault) -> (SessionID, Timestamp) {
+    static func session(ofAge key: [UInt8]) throws(FormatError) -> (SessionID, Timestamp) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let lastUsed = Timestamp(milliseconds: try reader.read())
@@ -158,7 +158,7 @@ package enum CatalogKeys {
 
     static func slot(_ slot: Slot) -> [UInt8] { Self.key(.slot) { $0.write(slot.rawValue) } }
 
-    static func slot(ofKey key: [UInt8]) throws(FormatFault) -> Slot {
+    static func slot(ofKey key: [UInt8]) throws(FormatError) -> Slot {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let slot = Slot(rawValue: try reader.read())
@@ -246,7 +246,7 @@ package enum CatalogKeys {
     }
 
     /// The object's key in a key that `version` made.
-    static func object(ofVersion key: [UInt8]) throws(FormatFault) -> [UInt8] {
+    static func object(ofVersion key: [UInt8]) throws(FormatError) -> [UInt8] {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readMembers()
@@ -279,7 +279,7 @@ package enum CatalogKeys {
         }
     }
 
-    static func revokedLink(ofKey key: [UInt8]) throws(FormatFault) -> RevokedLink {
+    static func revokedLink(ofKey key: [UInt8]) throws(FormatError) -> RevokedLink {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readMembers()
@@ -332,7 +332,7 @@ package enum CatalogKeys {
 
     static let uploadAges: [UInt8] = [Kind.uploadAge.rawValue]
     static let completedUploadAges: [UInt8] = [Kind.completedUploadAge.rawValue]
-    static let doomedManifestAges: [UInt8] = [Kind.doomedManifestAge.rawValue]
+    static let unreferencedManifestAges: [UInt8] = [Kind.unreferencedManifestAge.rawValue]
 
     /// Orders the uploads by the time when they last received a part, the oldest first.
     static func uploadAge(_ name: UploadName, touched: Timestamp) -> [UInt8] {
@@ -343,31 +343,31 @@ package enum CatalogKeys {
         Self.key(.completedUploadAge, at: completed, name.bucket, name.id.rawValue)
     }
 
-    static func doomedManifest(_ name: DoomedManifest) -> [UInt8] {
-        Self.key(.doomedManifest) {
+    static func unreferencedManifest(_ name: UnreferencedManifest) -> [UInt8] {
+        Self.key(.unreferencedManifest) {
             $0.write(membersOf: name.bucket)
             $0.write(name.manifest.rawValue)
-            $0.write(name.doomed.milliseconds)
+            $0.write(name.unreferenced.milliseconds)
         }
     }
 
-    /// The manifest in a key that `doomedManifest` made.
-    static func doomedManifest(ofKey key: [UInt8]) throws(FormatFault) -> DoomedManifest {
+    /// The manifest in a key that `unreferencedManifest` made.
+    static func unreferencedManifest(ofKey key: [UInt8]) throws(FormatError) -> UnreferencedManifest {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let bucket = try reader.readMembers()
         let manifest = ManifestID(rawValue: try reader.read())
-        let doomed = Timestamp(milliseconds: try reader.read())
+        let unreferenced = Timestamp(milliseconds: try reader.read())
         try reader.finish()
-        return DoomedManifest(doomed: doomed, bucket: bucket, manifest: manifest)
+        return UnreferencedManifest(unreferenced: unreferenced, bucket: bucket, manifest: manifest)
     }
 
-    static func doomedManifestAge(_ name: DoomedManifest) -> [UInt8] {
-        Self.key(.doomedManifestAge, at: name.doomed, name.bucket, name.manifest.rawValue)
+    static func unreferencedManifestAge(_ name: UnreferencedManifest) -> [UInt8] {
+        Self.key(.unreferencedManifestAge, at: name.unreferenced, name.bucket, name.manifest.rawValue)
     }
 
     /// The bucket and the number in the key of an upload, or of a row that belongs to one.
-    static func member(_ key: [UInt8]) throws(FormatFault) -> (BucketName, UInt64) {
+    static func member(_ key: [UInt8]) throws(FormatError) -> (BucketName, UInt64) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let bucket = try reader.readMembers()
@@ -377,7 +377,7 @@ package enum CatalogKeys {
     }
 
     /// The time, the bucket and the number in a key of a queue that is ordered by time.
-    static func queued(_ key: [UInt8]) throws(FormatFault) -> (Timestamp, BucketName, UInt64) {
+    static func queued(_ key: [UInt8]) throws(FormatError) -> (Timestamp, BucketName, UInt64) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         let time = Timestamp(milliseconds: try reader.read())
@@ -462,7 +462,7 @@ package enum CatalogKeys {
 
 extension KeyReader {
     /// Slot ‖ bucket.
-    mutating func readMembers() throws(FormatFault) -> BucketName {
+    mutating func readMembers() throws(FormatError) -> BucketName {
         let slot = Slot(rawValue: try self.read())
         let text = try self.readEscaped(field: "bucket name")
         guard let bucket = BucketName(String(decoding: text, as: UTF8.self)), bucket.slot == slot

@@ -37,7 +37,7 @@ package enum CatalogLimits {
     package static let objectKeyBytes = 1...1_024
     package static let ownerBytes = 1...64
     package static let accessKeyIDBytes = 3...128
-    package static let entityTagBytes = 1...64
+    package static let etagBytes = 1...64
     /// Amazon S3 limits all headers of a PUT together to 8 KB.
     package static let contentTypeBytes = 8 << 10
     /// Names and values of the user's metadata together (Amazon S3 allows 2 KB).
@@ -45,7 +45,7 @@ package enum CatalogLimits {
     /// Names and values of the stored response headers together.
     package static let storedHeadersBytes = 8 << 10
     /// More fields than fit into the headers that Amazon S3 accepts.
-    package static let fieldsPerObject = 1_024
+    package static let headersPerObject = 1_024
     package static let checksumsPerObject = 8
     package static let checksumBytes = 64
     /// Anything sealed under the master key: secrets, bucket keys, private keys.
@@ -80,24 +80,24 @@ package enum CatalogLimits {
     /// The size of a group's configuration, as Raft encodes it.
     package static let configurationBytes = 4 << 10
 
-    package static let personNameBytes = 3...40
+    package static let userNameBytes = 3...40
     /// A display name, an e-mail address, or the label of a session, in bytes of UTF-8.
-    package static let personLabelBytes = 256
-    /// Sessions that a person may have at once. A new one then replaces the one that would expire
+    package static let userLabelBytes = 256
+    /// Sessions that a user may have at once. A new one then replaces the one that would expire
     /// first.
-    package static let sessionsPerPerson = 200
-    package static let peoplePage = 1_000
-    /// How precisely a group records the last use of a person's session.
+    package static let sessionsPerUser = 200
+    package static let usersPage = 1_000
+    /// How precisely a group records the last use of a user's session.
     package static let sessionUseInterval: Duration = .seconds(3_600)
-    package static let teamsPerPerson = 100
-    package static let peoplePerTeam = 1_000
+    package static let teamsPerUser = 100
+    package static let usersPerTeam = 1_000
     package static let recoveryCodes = 16
-    /// Jobs of the last day that a person may have.
-    package static let jobsPerPerson = 100
+    /// Jobs of the last day that a user may have.
+    package static let jobsPerUser = 100
     /// Log time for which a group remembers a job after its last step.
     package static let jobLifetime: Duration = .seconds(86_400)
     package static let jobReasonBytes = 1_024
-    /// How long a group remembers what people did.
+    /// How long a group remembers what users did.
     package static let auditLifetime: Duration = .seconds(90 * 86_400)
     package static let auditEntriesPerCommand = 1_024
 
@@ -112,15 +112,15 @@ package enum CatalogLimits {
     /// How long deleted items and replaced versions of files can be restored.
     package static let remainsLifetime: Duration = .seconds(30 * 86_400)
     /// How long a folder remembers which items left it.
-    package static let departureLifetime: Duration = .seconds(90 * 86_400)
+    package static let itemTombstoneLifetime: Duration = .seconds(90 * 86_400)
     /// Expired rows that one command handles.
     package static let endingsPerCommand = 64
-    /// People who may have a role on one item.
+    /// Users who may have a role on one item.
     package static let grantsPerItem = 1_000
     package static let linksPerItem = 100
-    /// Shared items and drives of teams that sync clients see in a person's own drive.
-    package static let mountsPerPerson = 1_000
-    /// Names that a person's mounts no longer have, and that no other mount gets. 8 bytes each.
+    /// Shared items and drives of teams that sync clients see in a user's own drive.
+    package static let mountsPerUser = 1_000
+    /// Names that a user's mounts no longer have, and that no other mount gets. 8 bytes each.
     package static let formerMountNames = 1_000
     /// Of what clients say of a folder.
     package static let folderPropertyBytes = 4 << 10
@@ -139,7 +139,7 @@ package enum CatalogLimits {
     /// Bytes that sealing may add to them.
     package static let inlineSealBytes = 256
     /// The media type of a small picture.
-    package static let pictureTypeBytes = 64
+    package static let thumbnailTypeBytes = 64
     package static let chunkBytes: UInt32 = 16 << 20
     /// Chunks in one row of a manifest, and therefore in one command. A longer body is stored in
     /// parts.

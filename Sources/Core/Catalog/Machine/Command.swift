@@ -26,7 +26,7 @@ package protocol Command: WireMessage, Equatable {
     /// Who may propose this command. Implemented only if `rules` name no proposer.
     var proposer: CommandProposer { get }
 
-    /// Whether the group's leader may propose this command for a person who has proven this.
+    /// Whether the group's leader may propose this command for a user who has proven this.
     func isAllowed(to proof: PersonalProof) -> Bool
 
     /// Whether this command permanently enlarges the state. A leader refuses such commands while
@@ -38,11 +38,11 @@ package protocol Command: WireMessage, Equatable {
 
     /// Decides the command and writes what it changes. A command that is refused must change nothing:
     /// it returns before its first write, or throws `OpenEntry.abort(with:)`.
-    func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome
+    func apply(to entry: OpenEntry) throws(StoreError) -> Outcome
 
     /// Calls `apply` and returns the outcome as it is stored. There is one implementation, which is
     /// compiled separately for each type.
-    func result(in entry: OpenEntry) throws(StoreFault) -> CommandResult
+    func result(in entry: OpenEntry) throws(StoreError) -> CommandResult
 }
 
 extension Command {
@@ -52,7 +52,7 @@ extension Command {
     package var grows: Bool { Self.rules.grows }
     package func isAllowed(to proof: PersonalProof) -> Bool { false }
 
-    package func result(in entry: OpenEntry) throws(StoreFault) -> CommandResult {
+    package func result(in entry: OpenEntry) throws(StoreError) -> CommandResult {
         CommandResult(try self.apply(to: entry))
     }
 
@@ -119,7 +119,7 @@ extension AnyCommand: WireMessage {
         self.command.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = CommandTable.type(of: try reader.read()) else {
             throw .invalid(field: "operation", offset: at)
@@ -137,8 +137,8 @@ struct UnreadableCommand: Command {
         case malformed = 1
     }
 
-    func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome { .malformed }
+    func apply(to entry: OpenEntry) throws(StoreError) -> Outcome { .malformed }
     func encode(into writer: inout ByteWriter) {}
-    init(from reader: inout ByteReader) throws(FormatFault) {}
+    init(from reader: inout ByteReader) throws(FormatError) {}
     init() {}
 }

@@ -11,7 +11,7 @@ package protocol CommandOutcome: WireMessage, Equatable {}
 extension CommandOutcome where Self: RawRepresentable, Self.RawValue == UInt8 {
     package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         guard let outcome = Self(rawValue: try reader.read()) else { throw reader.unknownOutcome }
         self = outcome
     }
@@ -19,5 +19,5 @@ extension CommandOutcome where Self: RawRepresentable, Self.RawValue == UInt8 {
 
 extension ByteReader {
     /// The fault for the tag that was just read, if the command has no such outcome.
-    var unknownOutcome: FormatFault { .invalid(field: "command result", offset: self.offset - 1) }
+    var unknownOutcome: FormatError { .invalid(field: "command result", offset: self.offset - 1) }
 }

@@ -15,7 +15,7 @@ package enum CommandProposer: Equatable, Sendable {
     /// Any meta node, because the leader of another group proposes the command. Meta nodes may hold
     /// everything that this group holds anyway.
     case metaNode
-    /// The person who holds the cluster's authority, through a process without a role.
+    /// The user who holds the cluster's authority, through a process without a role.
     case `operator`
     /// This node, for itself.
     case node(NodeID)
@@ -41,7 +41,7 @@ extension CatalogCommand {
     /// fields.
     ///
     /// - Throws: if this release does not know the command. No node may propose such a command.
-    package static func proposer(ofEncoded bytes: [UInt8]) throws(FormatFault) -> CommandProposer {
+    package static func proposer(ofEncoded bytes: [UInt8]) throws(FormatError) -> CommandProposer {
         guard let type = CommandTable.type(of: Self.tag(ofEncoded: bytes)) else {
             throw .invalid(field: "operation", offset: 0)
         }

@@ -25,7 +25,7 @@ package struct CommandResult: Equatable, Sendable {
 
     /// Nil if the result is no outcome of this kind.
     package func read<Outcome: CommandOutcome>(as type: Outcome.Type) -> Outcome? {
-        do throws(FormatFault) { return try Outcome(decoding: self.bytes) } catch { return nil }
+        do throws(FormatError) { return try Outcome(decoding: self.bytes) } catch { return nil }
     }
 }
 
@@ -57,7 +57,7 @@ package enum CommandRefusal: Error, CommandOutcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 1: self = .malformed
         case 2: self = .wrongGroup
@@ -98,7 +98,7 @@ extension CommandOutcome {
     /// kind.
     fileprivate static func skip(_ reader: inout ByteReader) -> Bool {
         var ahead = reader
-        do throws(FormatFault) { _ = try Self(from: &ahead) } catch { return false }
+        do throws(FormatError) { _ = try Self(from: &ahead) } catch { return false }
         reader = ahead
         return true
     }
@@ -117,7 +117,7 @@ extension CommandResult {
     /// every command.
     package static func readAll(
         from reader: inout ByteReader, limit: Int
-    ) throws(FormatFault) -> [CommandResult] {
+    ) throws(FormatError) -> [CommandResult] {
         let count = Int(try reader.read(UInt32.self))
         guard count <= limit, count <= reader.remaining else {
             throw .tooLarge(field: "results", size: count, limit: min(limit, reader.remaining))

@@ -56,17 +56,17 @@ enum CommandTable {
         DropRows.self,
         EndRows.self,
 
-        // People.
-        CreatePerson.self,
-        ChangePerson.self,
-        InvitePerson.self,
+        // Users.
+        CreateUser.self,
+        ChangeUser.self,
+        InviteUser.self,
         AcceptInvitation.self,
         SetPassword.self,
-        RemovePerson.self,
-        CreatePersonSession.self,
-        EndPersonSession.self,
-        TouchPersonSession.self,
-        SetSecondFactor.self,
+        RemoveUser.self,
+        CreateUserSession.self,
+        EndUserSession.self,
+        TouchUserSession.self,
+        SetTwoFactor.self,
         CreateTeam.self,
         ListTeamMember.self,
         SetMembership.self,
@@ -91,7 +91,7 @@ enum CommandTable {
         OpenFileUpload.self,
         CompleteFileUpload.self,
         RecordAudit.self,
-        StorePicture.self,
+        StoreThumbnail.self,
 
         // Sharing.
         SetGrant.self,

@@ -12,7 +12,7 @@ package struct ConfigurationQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[UInt8]> {
+    ) throws(StoreError) -> QueryResult<[UInt8]> {
         try view.configuration().map { .found($0) } ?? .absent
     }
 
@@ -22,7 +22,7 @@ package struct ConfigurationQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [UInt8] {
+    ) throws(FormatError) -> [UInt8] {
         Array(
             try reader.readBytes(
                 field: "configuration", limit: CatalogLimits.configurationBytes))
@@ -33,7 +33,7 @@ extension ConfigurationQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

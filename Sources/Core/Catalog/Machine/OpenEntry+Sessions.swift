@@ -20,7 +20,7 @@ extension OpenEntry {
     }
 
     /// Looks up a command in its session, and records which results the client has acknowledged.
-    func recall(_ identity: CommandIdentity) throws(StoreFault) -> Recollection {
+    func recall(_ identity: CommandIdentity) throws(StoreError) -> Recollection {
         guard var session = try self.session(identity.session),
             identity.sequence >= session.firstSequence
         else { return .refused(.sessionUnknown) }
@@ -58,7 +58,7 @@ extension OpenEntry {
     }
 
     /// Opens a session if it is not open yet. Returns the number of the session's first command.
-    func openSession(_ id: SessionID) throws(StoreFault) -> UInt64 {
+    func openSession(_ id: SessionID) throws(StoreError) -> UInt64 {
         if let session = try self.session(id) {
             return session.firstSequence
         }
@@ -85,7 +85,7 @@ extension OpenEntry {
     }
 
     /// Nil if there is no such session. Removes the session if it has been silent for too long.
-    private func session(_ id: SessionID) throws(StoreFault) -> Session? {
+    private func session(_ id: SessionID) throws(StoreError) -> Session? {
         let state: SessionState
         if let known = self.sessions[id] {
             state = known
@@ -113,7 +113,7 @@ extension OpenEntry {
 
     /// Removes some of the expired sessions. If the group is full and none has expired, removes the
     /// one that was silent longest.
-    private func makeRoomForSession() throws(StoreFault) {
+    private func makeRoomForSession() throws(StoreError) {
         var room = try self.view.sessionCount() < CatalogLimits.sessionsPerGroup
         for _ in 0..<CatalogLimits.sessionsSweptPerOpening {
             guard let (id, lastUsed) = try self.view.oldestSession() else { return }
@@ -126,7 +126,7 @@ extension OpenEntry {
 
     private func removeSession(
         _ id: SessionID, lastUsed: Timestamp
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.sessions[id] = SessionState(session: nil)
         self.delete(CatalogFamilies.rows, CatalogKeys.session(id))
         self.delete(CatalogFamilies.rows, CatalogKeys.sessionAge(id, lastUsed: lastUsed))
@@ -135,7 +135,7 @@ extension OpenEntry {
         try self.countSessions(adding: -1)
     }
 
-    private func countSessions(adding change: Int64) throws(StoreFault) {
+    private func countSessions(adding change: Int64) throws(StoreError) {
         let count = Int64(try self.view.sessionCount()) + change
         self.put(
             CatalogFamilies.rows, CatalogKeys.sessionCount, Counter(UInt64(max(0, count))).row)
@@ -160,7 +160,7 @@ struct StoredResult: WireMessage {
         writer.writeRaw(self.result.bytes)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.sequence = try reader.read()
         self.result = CommandResult(bytes: reader.readRest())
@@ -179,7 +179,7 @@ struct Counter: WireMessage {
         writer.write(self.value)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.value = try reader.read()
     }

@@ -88,9 +88,9 @@ package final class OpenEntry {
     /// - Returns: The command that aborted, or `nil`. After an abort the entry must be discarded.
     func performRemaining(
         _ commands: ArraySlice<CatalogCommand>
-    ) throws(StoreFault) -> (index: Int, result: CommandResult)? {
+    ) throws(StoreError) -> (index: Int, result: CommandResult)? {
         for index in self.output.results.count..<commands.endIndex {
-            do throws(StoreFault) { try self.perform(commands[index]) } catch {
+            do throws(StoreError) { try self.perform(commands[index]) } catch {
                 guard error == .aborted else { throw error }
                 return (index, self.abortResult ?? .refused(.overBudget))
             }
@@ -103,7 +103,7 @@ package final class OpenEntry {
     /// - Parameter rejection: The result to record without running the command.
     func perform(
         _ command: CatalogCommand, rejectedWith rejection: CommandResult? = nil
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.takeNextVersion()
         let result = try self.earlyResult(of: command)
         if let result { return self.output.results.append(result) }
@@ -114,7 +114,7 @@ package final class OpenEntry {
     }
 
     /// The result of a command that must not run, because it is misdirected or has run before.
-    private func earlyResult(of command: CatalogCommand) throws(StoreFault) -> CommandResult? {
+    private func earlyResult(of command: CatalogCommand) throws(StoreError) -> CommandResult? {
         let rules = command.operation.rules
         guard rules.scope.contains(self.group) else { return .refused(.wrongGroup) }
         guard let identity = command.identity else {
@@ -131,7 +131,7 @@ package final class OpenEntry {
         }
     }
 
-    private func run(_ command: any Command) throws(StoreFault) -> CommandResult {
+    private func run(_ command: any Command) throws(StoreError) -> CommandResult {
         // Other commands read and write the rows of drives without their trees.
         try self.finishTrees(unless: command)
         self.versionBase = 0
@@ -159,7 +159,7 @@ package final class OpenEntry {
     /// Rolls the current command back and gives it this result. Every later read of the command
     /// throws the returned error, so a caller that can't throw may ignore it.
     @discardableResult
-    func abort(with result: CommandResult) -> StoreFault {
+    func abort(with result: CommandResult) -> StoreError {
         if self.command != nil, self.meter.remainingRows >= 0 {
             self.abortResult = result
             self.meter.remainingRows = -1
@@ -173,18 +173,18 @@ package final class OpenEntry {
         self.budgetRows - CatalogLimits.rowsPerResumablePiece < self.meter.remainingRows
     }
 
-    private func finishTrees(unless command: any Command) throws(StoreFault) {
+    private func finishTrees(unless command: any Command) throws(StoreError) {
         guard !self.trees.isEmpty, !(command is any DriveCommand) else { return }
         try self.finishTrees()
     }
 
-    private func finishTrees() throws(StoreFault) {
+    private func finishTrees() throws(StoreError) {
         for tree in self.trees { try tree.finish() }
         self.trees = []
     }
 
     /// The tree of a drive; nil where there is no such drive.
-    func tree(of drive: BucketName) throws(StoreFault) -> DriveTree? {
+    func tree(of drive: BucketName) throws(StoreError) -> DriveTree? {
         if let known = self.trees.first(where: { $0.name == drive }) { return known }
         guard let tree = try DriveTree(self, drive) else { return nil }
         self.trees.append(tree)
@@ -192,7 +192,7 @@ package final class OpenEntry {
     }
 
     /// Writes the rows that are cached: the trees of drives, the sessions, and the ledger.
-    private func flush() throws(StoreFault) {
+    private func flush() throws(StoreError) {
         try self.finishTrees()
         self.writeSessions()
         if let ledger = self.ledger, self.isLedgerChanged {
@@ -201,7 +201,7 @@ package final class OpenEntry {
     }
 
     /// Returns a savepoint from which another `OpenEntry` continues. This one must be discarded.
-    func save() throws(StoreFault) -> Savepoint {
+    func save() throws(StoreError) -> Savepoint {
         try self.flush()
         var savepoint = self.base
         savepoint.written = self.base.written ?? OverlayReader(over: self.base.store)
@@ -212,7 +212,7 @@ package final class OpenEntry {
     }
 
     /// Ends the entry. The applied position is its last write.
-    func finish() throws(StoreFault) -> Applied {
+    func finish() throws(StoreError) -> Applied {
         try self.flush()
         var batch = self.base.written?.pending ?? WriteBatch()
         batch.append(self.overlay.pending)
@@ -234,7 +234,7 @@ package final class OpenEntry {
 
     /// Whether the entry has enough versions left for a command that makes this many things.
     func hasVersions(for count: Int) -> Bool {
-        self.ordinal + count + CatalogLimits.commandsPerEntry <= VersionID.mostPerEntry
+        self.ordinal + count + CatalogLimits.commandsPerEntry <= VersionID.maxPerEntry
     }
 
     /// The version of an object that the current command makes. It is marked as numbered if the
@@ -247,7 +247,7 @@ package final class OpenEntry {
 
     func put(_ family: Family, _ key: [UInt8], _ value: [UInt8]) {
         if self.command != nil {
-            do throws(FormatFault) { try RowSchema.check(value, at: key, in: family) } catch {
+            do throws(FormatError) { try RowSchema.check(value, at: key, in: family) } catch {
                 self.abort(with: .refused(.invalidRow))
             }
         }
@@ -275,12 +275,12 @@ package final class OpenEntry {
 
     /// A bucket whose objects have keys. Nil for a drive, so that commands for objects can't change
     /// one.
-    func bucket(_ name: BucketName) throws(StoreFault) -> Bucket? {
+    func bucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         try self.anyBucket(name).flatMap { $0.isDrive ? nil : $0 }
     }
 
     /// A bucket, or a drive.
-    func anyBucket(_ name: BucketName) throws(StoreFault) -> Bucket? {
+    func anyBucket(_ name: BucketName) throws(StoreError) -> Bucket? {
         if let known = self.buckets[name] {
             try self.meter.countRow()
             return known
@@ -303,7 +303,7 @@ package final class OpenEntry {
     /// Must be called after rows of buckets were changed without `setBucket`.
     func forgetCachedBuckets() { self.buckets = [:] }
 
-    func ownership(of slot: Slot) throws(StoreFault) -> SlotOwnership? {
+    func ownership(of slot: Slot) throws(StoreError) -> SlotOwnership? {
         if let known = self.ownerships[slot] {
             try self.meter.countRow()
             return known
@@ -320,7 +320,7 @@ package final class OpenEntry {
 
     /// The group's ledger, as the commands of this entry have left it so far. It is written once,
     /// at the end.
-    func repairLedger() throws(StoreFault) -> RepairLedger {
+    func repairLedger() throws(StoreError) -> RepairLedger {
         if let ledger = self.ledger { return ledger }
         let ledger = try self.view.repairLedger()
         self.ledger = ledger

@@ -19,13 +19,13 @@ package struct OpenSession: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             guard try reader.read(UInt8.self) == 6 else { throw reader.unknownOutcome }
             self = .sessionOpened(firstSequence: try reader.read())
         }
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         .sessionOpened(firstSequence: try entry.openSession(self.session))
     }
 }
@@ -33,7 +33,7 @@ package struct OpenSession: Command {
 extension OpenSession: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.session.rawValue) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(SessionID(try reader.read()))
     }
 }

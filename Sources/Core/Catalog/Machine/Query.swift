@@ -16,7 +16,7 @@ package protocol Query: WireMessage, Equatable {
     /// many slots: then the group answers for each chunk by its own slot.
     var slot: Slot? { get }
 
-    func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<Answer>
+    func answer(from view: CatalogView) throws(StoreError) -> QueryResult<Answer>
 
     /// The answer without anything that is sealed under the master key, so that every edge may have
     /// it. Edges get the keys of buckets only for authorised requests, and never the keys of users
@@ -26,7 +26,7 @@ package protocol Query: WireMessage, Equatable {
     // The answer's codec. An answer that is a message needs none of its own.
 
     static func write(_ answer: Answer, into writer: inout ByteWriter)
-    static func readAnswer(from reader: inout ByteReader) throws(FormatFault) -> Answer
+    static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer
 }
 
 extension Query {
@@ -39,7 +39,7 @@ extension Query where Answer: WireMessage {
         answer.encode(into: &writer)
     }
 
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatFault) -> Answer {
+    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> Answer {
         try Answer(from: &reader)
     }
 }
@@ -83,7 +83,7 @@ package struct AnyQuery: Equatable, Sendable {
 extension Query {
     fileprivate func isEqual(to other: any Query) -> Bool { (other as? Self) == self }
 
-    func anyAnswer(from view: CatalogView) throws(StoreFault) -> CatalogAnswer {
+    func anyAnswer(from view: CatalogView) throws(StoreError) -> CatalogAnswer {
         switch try self.answer(from: view) {
         case .found(let answer): .found(AnyAnswer(answer, to: Self.self))
         case .absent: .absent
@@ -98,7 +98,7 @@ extension AnyQuery: WireMessage {
         self.query.encode(into: &writer)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let type = QueryTable.type(of: try reader.read()) else {
             throw .invalid(field: "query", offset: at)

@@ -16,14 +16,14 @@ enum QueryTable {
         VersionsQuery.self,
         ManifestQuery.self,
         ManifestPartsQuery.self,
-        DoomedManifestsQuery.self,
+        UnreferencedManifestsQuery.self,
 
-        // People.
-        PersonQuery.self,
-        PeopleQuery.self,
-        PersonSessionQuery.self,
-        PersonSessionsQuery.self,
-        SecondFactorQuery.self,
+        // Users.
+        UserQuery.self,
+        UsersQuery.self,
+        UserSessionQuery.self,
+        UserSessionsQuery.self,
+        TwoFactorQuery.self,
         TeamQuery.self,
         TeamsQuery.self,
         JobsQuery.self,
@@ -42,7 +42,7 @@ enum QueryTable {
         FileUploadQuery.self,
         FileUploadsQuery.self,
         AuditQuery.self,
-        PictureQuery.self,
+        ThumbnailQuery.self,
 
         // Sharing.
         GrantsQuery.self,

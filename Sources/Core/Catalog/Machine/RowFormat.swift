@@ -13,7 +13,7 @@ extension AppliedPosition: WireMessage {
         writer.write(self.digest)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             index: LogIndex(try reader.read()), term: Term(try reader.read()),
@@ -30,13 +30,13 @@ extension ObjectHead: WireMessage {
         writer.write(self.sealedFor.rawValue)
         writer.write(self.size)
         writer.write(self.modified)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.attributes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             version: VersionID(rawValue: try reader.read()),
@@ -44,7 +44,7 @@ extension ObjectHead: WireMessage {
             isInline: try reader.readBool(),
             sealedFor: VersionID(rawValue: try reader.read()),
             size: try reader.read(), modified: try reader.readTimestamp(),
-            entityTag: try EntityTag(from: &reader), sha256: try reader.readSHA256(),
+            etag: try ObjectETag(from: &reader), sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject),
             attributes: try ObjectAttributes(from: &reader))
@@ -82,7 +82,7 @@ extension Bucket: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let format = try reader.read(UInt8.self)
         guard (formatVersion...Self.versionOfDrives).contains(format) else {
             throw .unknownVersion(Int(format))
@@ -121,7 +121,7 @@ extension SlotOwnership: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         let at = reader.offset
         switch try reader.read(UInt8.self) {
@@ -141,7 +141,7 @@ extension Session: WireMessage {
         writer.write(self.lastUsed)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             firstSequence: try reader.read(), firstUnacknowledged: try reader.read(),
@@ -158,7 +158,7 @@ extension Cluster: WireMessage {
         writer.writeOptionalMessage(self.firstAccessKey)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             id: try ClusterID(from: &reader), created: try reader.readTimestamp(),

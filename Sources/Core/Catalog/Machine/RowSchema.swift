@@ -9,13 +9,13 @@ package enum RowSchema {
     /// Decodes a value as the type that its key requires.
     package static func check(
         _ value: [UInt8], at key: [UInt8], in family: Family
-    ) throws(FormatFault) {
+    ) throws(FormatError) {
         _ = try self.type(at: key, in: family)?.init(decoding: value)
     }
 
     private static func type(
         at key: [UInt8], in family: Family
-    ) throws(FormatFault) -> (any WireMessage.Type)? {
+    ) throws(FormatError) -> (any WireMessage.Type)? {
         if family.index == CatalogFamilies.heads.index { return ObjectHead.self }
         var reader = KeyReader(key)
         if family.index == CatalogFamilies.manifests.index {
@@ -56,14 +56,14 @@ package enum RowSchema {
         case .drive: Drive.self
         case .item: Item.self
         case .itemPlace: ItemPlace.self
-        case .departure: Departure.self
+        case .tombstone: Tombstone.self
         case .fileVersion: FileVersion.self
-        case .person: Person.self
-        case .personSession: PersonSession.self
+        case .user: User.self
+        case .userSession: UserSession.self
         case .upload: Upload.self
         case .uploadProgress: UploadProgress.self
         case .completedUpload: CompletedUpload.self
-        case .doomedManifest: DoomedParts.self
+        case .unreferencedManifest: UnreferencedParts.self
         case .fingerprint: ChunkReference.self
         case .grant: Grant.self
         case .shareNotice: ShareNotice.self
@@ -72,16 +72,16 @@ package enum RowSchema {
         case .team: Team.self
         case .audit: AuditEntry.self
         case .fileUpload: FileUpload.self
-        case .secondFactor: SecondFactor.self
+        case .twoFactor: TwoFactor.self
         case .driveJob: DriveJob.self
         case .mounts: MountTable.self
         case .bucketUsage: BucketUsage.self
         case .bucketCharges: BucketCharges.self
-        case .picture: PictureRow.self
+        case .thumbnail: ThumbnailRow.self
         case .configuration, .bucketSetting, .versionExpiry, .sessionAge, .bucketOfOwner,
             .revokedLink, .chunkQueue, .deletion, .owedCopy, .uploadOfKey, .uploadAge,
-            .completedUploadAge, .doomedManifestAge, .ending, .itemChange, .driveRemains,
-            .sessionOfPerson, .linkOfItem, .remainsAge:
+            .completedUploadAge, .unreferencedManifestAge, .ending, .itemChange, .driveRemains,
+            .sessionOfUser, .linkOfItem, .remainsAge:
             nil
         }
     }

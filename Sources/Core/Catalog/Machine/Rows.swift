@@ -62,14 +62,14 @@ package struct ObjectHead: Equatable, Sendable {
     package let sealedFor: VersionID
     package let size: UInt64
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let attributes: ObjectAttributes
 
     package init(
         version: VersionID, manifest: ManifestID, isInline: Bool, sealedFor: VersionID,
-        size: UInt64, modified: Timestamp, entityTag: EntityTag, sha256: [UInt8]?,
+        size: UInt64, modified: Timestamp, etag: ObjectETag, sha256: [UInt8]?,
         checksums: [ObjectChecksum], attributes: ObjectAttributes
     ) {
         self.version = version
@@ -78,7 +78,7 @@ package struct ObjectHead: Equatable, Sendable {
         self.sealedFor = sealedFor
         self.size = size
         self.modified = modified
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.attributes = attributes

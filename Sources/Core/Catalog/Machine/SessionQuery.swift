@@ -15,7 +15,7 @@ package struct SessionQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<Session> {
+    ) throws(StoreError) -> QueryResult<Session> {
         try view.session(self.session).map { .found($0) } ?? .absent
     }
 }
@@ -25,7 +25,7 @@ extension SessionQuery: WireMessage {
         writer.write(self.session.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try SessionID(reader.read()))
     }
 }

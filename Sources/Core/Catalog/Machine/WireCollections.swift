@@ -43,26 +43,26 @@ extension ByteWriter {
 extension ByteReader {
     mutating func readMessages<Message: WireMessage>(
         _ type: Message.Type = Message.self, field: String, limit: Int
-    ) throws(FormatFault) -> [Message] {
-        try self.readArray(field: field, limit: limit) { (reader) throws(FormatFault) in
+    ) throws(FormatError) -> [Message] {
+        try self.readArray(field: field, limit: limit) { (reader) throws(FormatError) in
             try Message(from: &reader)
         }
     }
 
     mutating func readOptionalMessage<Message: WireMessage>(
         _ type: Message.Type = Message.self
-    ) throws(FormatFault) -> Message? {
+    ) throws(FormatError) -> Message? {
         try self.readBool(field: "presence") ? try Message(from: &self) : nil
     }
 
-    mutating func readTimestamp() throws(FormatFault) -> Timestamp {
+    mutating func readTimestamp() throws(FormatError) -> Timestamp {
         Timestamp(milliseconds: try self.read())
     }
 
     /// Reads text whose length in bytes is within `bounds`.
     mutating func readString(
         field: String, bounds: ClosedRange<Int>
-    ) throws(FormatFault) -> String {
+    ) throws(FormatError) -> String {
         let at = self.offset
         let text = try self.readString(field: field, limit: bounds.upperBound)
         guard text.utf8.count >= bounds.lowerBound else { throw .invalid(field: field, offset: at) }
@@ -70,13 +70,13 @@ extension ByteReader {
     }
 
     /// Reads a version from 1 to the latest one.
-    mutating func readVersion(upTo latest: UInt8) throws(FormatFault) -> UInt8 {
+    mutating func readVersion(upTo latest: UInt8) throws(FormatError) -> UInt8 {
         let version = try self.read(UInt8.self)
         guard (1...latest).contains(version) else { throw .unknownVersion(Int(version)) }
         return version
     }
 
-    mutating func readVersion(_ known: UInt8) throws(FormatFault) {
+    mutating func readVersion(_ known: UInt8) throws(FormatError) {
         let version = try self.read(UInt8.self)
         guard version == known else { throw .unknownVersion(Int(version)) }
     }

@@ -71,7 +71,7 @@ extension Manifest: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let at = reader.offset
         switch try reader.read(UInt8.self) {
@@ -95,7 +95,7 @@ extension ChunkReference: WireMessage {
         writer.writeNodes(self.holders)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let name = try ChunkName(from: &reader)
         let at = reader.offset
         let plainLength = try reader.read(UInt32.self)
@@ -112,7 +112,7 @@ extension ChunkReference: WireMessage {
 
 extension ByteReader {
     /// The sealed bytes of a small object.
-    mutating func readInlineBytes() throws(FormatFault) -> [UInt8] {
+    mutating func readInlineBytes() throws(FormatError) -> [UInt8] {
         Array(
             try self.readBytes(
                 field: "inline bytes",
@@ -128,7 +128,7 @@ extension ByteWriter {
 }
 
 extension ChunkName {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         self.init(incarnation: try reader.read(), counter: try reader.read())
     }
 }

@@ -6,19 +6,19 @@ package struct ManifestPart: Equatable, Sendable {
     package let number: PartNumber
     package let size: UInt64
     /// The MD5 in hexadecimal, as in S3.
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let modified: Timestamp
     package let content: PartContent
 
     package init(
-        number: PartNumber, size: UInt64, entityTag: EntityTag, sha256: [UInt8]?,
+        number: PartNumber, size: UInt64, etag: ObjectETag, sha256: [UInt8]?,
         checksums: [ObjectChecksum], modified: Timestamp, content: PartContent
     ) {
         self.number = number
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.modified = modified
@@ -62,7 +62,7 @@ extension ManifestRow: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         var ahead = reader
         _ = try ahead.read(UInt8.self)
         if try ahead.read(UInt8.self) == ManifestPart.tag {
@@ -84,14 +84,14 @@ extension ManifestPart: WireMessage {
         writer.write(Self.tag)
         writer.write(self.number)
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.modified)
         writer.write(self.content)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let at = reader.offset
         guard try reader.read(UInt8.self) == Self.tag else {
@@ -99,7 +99,7 @@ extension ManifestPart: WireMessage {
         }
         self.init(
             number: try PartNumber(from: &reader), size: try reader.read(),
-            entityTag: try EntityTag(from: &reader), sha256: try reader.readSHA256(),
+            etag: try ObjectETag(from: &reader), sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject),
             modified: try reader.readTimestamp(), content: try PartContent(from: &reader))
@@ -114,7 +114,7 @@ extension PartContent: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:

@@ -27,7 +27,7 @@ package struct ManifestPartsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[ManifestPart]> {
+    ) throws(StoreError) -> QueryResult<[ManifestPart]> {
         .found(
             try view.parts(
                 of: self.manifest, in: self.bucket, from: self.first, limit: self.limit))
@@ -39,7 +39,7 @@ package struct ManifestPartsQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [ManifestPart] {
+    ) throws(FormatError) -> [ManifestPart] {
         try reader.readMessages(field: "parts", limit: CatalogLimits.partRowsPerPage)
     }
 }
@@ -52,7 +52,7 @@ extension ManifestPartsQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(
             ManifestID(rawValue: try reader.read()), in: bucket,

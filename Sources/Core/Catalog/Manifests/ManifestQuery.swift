@@ -19,7 +19,7 @@ package struct ManifestQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<Manifest> {
+    ) throws(StoreError) -> QueryResult<Manifest> {
         try view.manifest(self.manifest, in: self.bucket).map { .found($0) } ?? .absent
     }
 }
@@ -30,7 +30,7 @@ extension ManifestQuery: WireMessage {
         writer.write(self.manifest.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(ManifestID(rawValue: try reader.read()), in: bucket)
     }

@@ -15,16 +15,16 @@ enum ManifestReferenceRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .manifestReferences
 }
 
-enum DoomedManifestRows: SlotRowKind {
+enum UnreferencedManifestRows: SlotRowKind {
     static let section: UInt8 = 9
-    static let firstByte: CatalogKeys.Kind? = .doomedManifest
+    static let firstByte: CatalogKeys.Kind? = .unreferencedManifest
     static let leavesTraces = true
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
-        _ = try DoomedParts(decoding: value)
-        let name = try CatalogKeys.doomedManifest(ofKey: key)
-        return SlotRowTraces(index: [CatalogKeys.doomedManifestAge(name)])
+    ) throws(FormatError) -> SlotRowTraces {
+        _ = try UnreferencedParts(decoding: value)
+        let name = try CatalogKeys.unreferencedManifest(ofKey: key)
+        return SlotRowTraces(index: [CatalogKeys.unreferencedManifestAge(name)])
     }
 }

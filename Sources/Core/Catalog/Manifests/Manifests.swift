@@ -9,23 +9,23 @@ struct Manifests {
 
     func add(
         _ content: ObjectContent, as id: ManifestID, in bucket: BucketName
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.entry.put(
             CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket), content.manifest.row)
         try self.entry.chunks.retain(content, in: bucket.slot)
     }
 
-    func retain(_ id: ManifestID, in bucket: BucketName) throws(StoreFault) {
+    func retain(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
         let references = try self.entry.view.references(to: id, in: bucket)
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.manifestReferences(id, in: bucket),
             Counter(references + 1).row)
     }
 
-    func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreFault) {
+    func releaseManifest(of head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         guard try self.isLastReference(to: head.manifest, in: bucket) else { return }
         if head.isInline {
-            try self.deletePicture(of: head.manifest, in: bucket)
+            try self.deleteThumbnail(of: head.manifest, in: bucket)
             self.entry.delete(
                 CatalogFamilies.manifests, CatalogKeys.manifest(head.manifest, in: bucket))
         } else {
@@ -36,7 +36,7 @@ struct Manifests {
     /// Removes one reference. Returns whether it was the last.
     private func isLastReference(
         to id: ManifestID, in bucket: BucketName
-    ) throws(StoreFault) -> Bool {
+    ) throws(StoreError) -> Bool {
         let key = CatalogKeys.manifestReferences(id, in: bucket)
         switch try self.entry.view.references(to: id, in: bucket) {
         case 0, 1: return true
@@ -53,8 +53,8 @@ struct Manifests {
     /// Does nothing if the manifest is missing after a wrong count: this must not stop all voters
     /// of a group at the same entry. The reference audit finds the chunks that then count too many
     /// references.
-    private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreFault) {
-        try self.deletePicture(of: id, in: bucket)
+    private func delete(_ id: ManifestID, in bucket: BucketName) throws(StoreError) {
+        try self.deleteThumbnail(of: id, in: bucket)
         guard let manifest = try self.entry.view.manifest(id, in: bucket) else { return }
         self.entry.delete(CatalogFamilies.manifests, CatalogKeys.manifest(id, in: bucket))
         switch manifest {
@@ -70,23 +70,23 @@ struct Manifests {
     /// Queues parts of a manifest to be released by `SweepManifest`.
     func doom(_ parts: PartSet, of id: ManifestID, in bucket: BucketName) {
         guard !parts.isEmpty else { return }
-        let name = DoomedManifest(doomed: self.entry.now, bucket: bucket, manifest: id)
+        let name = UnreferencedManifest(unreferenced: self.entry.now, bucket: bucket, manifest: id)
         self.entry.put(
-            CatalogFamilies.rows, CatalogKeys.doomedManifest(name), DoomedParts(parts).row)
-        self.entry.put(CatalogFamilies.rows, CatalogKeys.doomedManifestAge(name), [])
+            CatalogFamilies.rows, CatalogKeys.unreferencedManifest(name), UnreferencedParts(parts).row)
+        self.entry.put(CatalogFamilies.rows, CatalogKeys.unreferencedManifestAge(name), [])
     }
 
     /// Deletes the row of a part, and releases what it refers to.
     func delete(
         _ part: ManifestPart, of id: ManifestID, in bucket: BucketName
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.entry.delete(
             CatalogFamilies.manifests, CatalogKeys.part(part.number, of: id, in: bucket))
         try self.release(part.content, in: bucket)
     }
 
     /// Releases what a part referred to.
-    func release(_ content: PartContent, in bucket: BucketName) throws(StoreFault) {
+    func release(_ content: PartContent, in bucket: BucketName) throws(StoreError) {
         switch content {
         case .chunks(let chunks):
             for chunk in chunks { try self.entry.chunks.release(chunk, in: bucket.slot) }
@@ -97,7 +97,7 @@ struct Manifests {
 }
 
 /// The row of a doomed manifest: its parts that are still to be released.
-struct DoomedParts: WireMessage {
+struct UnreferencedParts: WireMessage {
     private static let formatVersion: UInt8 = 1
 
     let parts: PartSet
@@ -108,7 +108,7 @@ struct DoomedParts: WireMessage {
         writer.write(self.parts)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.parts = try PartSet(from: &reader)
     }

@@ -189,7 +189,7 @@ package struct PartSet: Equatable, Sendable {
 extension PartNumber: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let number = PartNumber(Int(try reader.read(UInt16.self))) else {
             throw .invalid(field: "part number", offset: at)
@@ -207,11 +207,11 @@ extension PartTable: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let runs = try reader.readArray(
             field: "part runs", limit: Int(CatalogLimits.partsPerUpload)
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             Run(
                 first: try PartNumber(from: &reader), count: try reader.read(),
                 partBytes: try reader.read())
@@ -250,11 +250,11 @@ extension PartSet: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let bounds = try reader.readArray(
             field: "part ranges", limit: Int(CatalogLimits.partsPerUpload)
-        ) { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in
             (try PartNumber(from: &reader), try PartNumber(from: &reader))
         }
         var ranges: [ClosedRange<PartNumber>] = []

@@ -7,8 +7,8 @@ package struct SweepManifest: Command {
     package static let rules = CommandRules(
         tag: 21, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
 
-    package let doomed: DoomedManifest
-    package init(_ doomed: DoomedManifest) { self.doomed = doomed }
+    package let unreferenced: UnreferencedManifest
+    package init(_ unreferenced: UnreferencedManifest) { self.unreferenced = unreferenced }
 
     package enum Outcome: CommandOutcome {
         /// - `isDone`: nothing of the manifest is left.
@@ -20,18 +20,18 @@ package struct SweepManifest: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             guard try reader.read(UInt8.self) == 47 else { throw reader.unknownOutcome }
             self = .manifestSwept(isDone: try reader.readBool())
         }
     }
 
-    package var slot: Slot? { self.doomed.bucket.slot }
+    package var slot: Slot? { self.unreferenced.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        let (name, rows) = (self.doomed, CatalogFamilies.rows)
-        let key = CatalogKeys.doomedManifest(name)
-        guard var parts = try entry.view.row(rows, key, as: DoomedParts.self)?.parts else {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let (name, rows) = (self.unreferenced, CatalogFamilies.rows)
+        let key = CatalogKeys.unreferencedManifest(name)
+        guard var parts = try entry.view.row(rows, key, as: UnreferencedParts.self)?.parts else {
             return .manifestSwept(isDone: true)
         }
         // A lookup costs the same if it finds no row, so lookups are counted.
@@ -48,18 +48,18 @@ package struct SweepManifest: Command {
         }
         if parts.isEmpty {
             entry.delete(rows, key)
-            entry.delete(rows, CatalogKeys.doomedManifestAge(name))
+            entry.delete(rows, CatalogKeys.unreferencedManifestAge(name))
         } else {
-            entry.put(rows, key, DoomedParts(parts).row)
+            entry.put(rows, key, UnreferencedParts(parts).row)
         }
         return .manifestSwept(isDone: parts.isEmpty)
     }
 }
 
 extension SweepManifest: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.doomed) }
+    package func encode(into writer: inout ByteWriter) { writer.write(self.unreferenced) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.init(try DoomedManifest(from: &reader))
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(try UnreferencedManifest(from: &reader))
     }
 }

@@ -48,7 +48,7 @@ package struct BucketName: Hashable, Comparable, Sendable, CustomStringConvertib
 extension BucketName: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(
             field: "bucket name", bounds: CatalogLimits.bucketNameBytes)

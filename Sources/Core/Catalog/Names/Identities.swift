@@ -47,7 +47,7 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
         return id
     }
 
-    /// Whether the key is for a backup. Only operators can make such a key, and it opens the drive of a person who
+    /// Whether the key is for a backup. Only operators can make such a key, and it opens the drive of a user who
     /// is disabled, too.
     package var isForBackup: Bool { self.text.hasPrefix(Self.backupPrefix) }
 
@@ -62,13 +62,13 @@ package struct AccessKeyID: Hashable, Comparable, Sendable, CustomStringConverti
 
 /// An entity tag without its quotes (RFC 9110 §8.8.3). For S3 this is the MD5 in hexadecimal. For a
 /// multipart object, a dash and the number of parts follow.
-package struct EntityTag: Hashable, Sendable, CustomStringConvertible {
+package struct ObjectETag: Hashable, Sendable, CustomStringConvertible {
     package let text: String
 
     /// Nil if the text is empty, longer than 64 bytes, or contains a quote or anything but visible
     /// ASCII.
     package init?(_ text: String) {
-        guard CatalogLimits.entityTagBytes.contains(text.utf8.count), text.utf8.isVisible,
+        guard CatalogLimits.etagBytes.contains(text.utf8.count), text.utf8.isVisible,
             !text.utf8.contains(UInt8(ascii: "\""))
         else { return nil }
         self.text = text
@@ -107,7 +107,7 @@ package struct VersionID: RawRepresentable, Hashable, Comparable, Sendable, Cust
     private static let numberedBit: UInt64 = 1 << (Self.ordinalBits - 1)
 
     /// How many versions one entry can make.
-    static let mostPerEntry = Int(Self.numberedBit)
+    static let maxPerEntry = Int(Self.numberedBit)
 
     /// Whether the version was made while its bucket kept versions. Clients name such a version by
     /// its number. A key has at most one other version, which S3 calls `null`.
@@ -154,7 +154,7 @@ extension String.UTF8View {
 extension OwnerID: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(field: "owner", bounds: CatalogLimits.ownerBytes)
         guard let owner = Self(text) else { throw .invalid(field: "owner", offset: at) }
@@ -165,7 +165,7 @@ extension OwnerID: WireMessage {
 extension AccessKeyID: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let text = try reader.readString(
             field: "access key", bounds: CatalogLimits.accessKeyIDBytes)
@@ -174,12 +174,12 @@ extension AccessKeyID: WireMessage {
     }
 }
 
-extension EntityTag: WireMessage {
+extension ObjectETag: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
-        let text = try reader.readString(field: "entity tag", bounds: CatalogLimits.entityTagBytes)
+        let text = try reader.readString(field: "entity tag", bounds: CatalogLimits.etagBytes)
         guard let tag = Self(text) else { throw .invalid(field: "entity tag", offset: at) }
         self = tag
     }

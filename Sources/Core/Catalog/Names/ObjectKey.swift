@@ -33,7 +33,7 @@ package struct ObjectKey: Hashable, Comparable, Sendable, CustomStringConvertibl
 extension ObjectKey: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeBytes(self.utf8) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let utf8 = try reader.readBytes(
             field: "object key", limit: CatalogLimits.objectKeyBytes.upperBound)

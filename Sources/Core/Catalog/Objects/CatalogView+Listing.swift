@@ -7,7 +7,7 @@ extension CatalogView {
     ///
     /// The scan seeks past each common prefix and never reads the objects in it. So the cost of a
     /// page depends only on the number of its entries and common prefixes.
-    package func objects(_ list: ListObjects) throws(StoreFault) -> ObjectPage {
+    package func objects(_ list: ListObjects) throws(StoreError) -> ObjectPage {
         var page = ObjectPage()
         let limit = min(list.limit, CatalogLimits.listPage)
         guard limit > 0 else { return page }
@@ -41,7 +41,7 @@ extension CatalogView {
 
     /// One page of an owner's buckets, ordered by name, or of all buckets of the group, ordered by
     /// slot and name. Leaves out buckets whose slot the group doesn't own.
-    package func buckets(_ list: ListBuckets) throws(StoreFault) -> [Bucket] {
+    package func buckets(_ list: ListBuckets) throws(StoreError) -> [Bucket] {
         let limit = min(list.limit, CatalogLimits.bucketPage)
         guard let owner = list.owner else { return try self.allBuckets(list.after, limit) }
         let prefix = CatalogKeys.buckets(of: owner)
@@ -62,7 +62,7 @@ extension CatalogView {
 
     private func allBuckets(
         _ after: BucketName?, _ limit: Int
-    ) throws(StoreFault) -> [Bucket] {
+    ) throws(StoreError) -> [Bucket] {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.buckets))
         if let after { cursor.seek(CatalogKeys.bucket(after) + [0]) }
         var buckets: [Bucket] = []
@@ -76,7 +76,7 @@ extension CatalogView {
 
     /// One page of access keys. Leaves out keys whose slot the group doesn't own: their rows may
     /// still be moving to this group.
-    package func accessKeys(_ list: ListAccessKeys) throws(StoreFault) -> [AccessKey] {
+    package func accessKeys(_ list: ListAccessKeys) throws(StoreError) -> [AccessKey] {
         let limit = min(list.limit, CatalogLimits.accessKeyPage)
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.accessKeys))
@@ -118,6 +118,6 @@ extension ListedObject {
     init(_ key: [UInt8], _ head: ObjectHead) {
         self.init(
             key: ObjectKey(stored: key), version: head.version, size: head.size,
-            modified: head.modified, entityTag: head.entityTag, checksums: head.checksums)
+            modified: head.modified, etag: head.etag, checksums: head.checksums)
     }
 }

@@ -6,7 +6,7 @@ extension CatalogView {
     /// The version of a key with this name. Nil if there is none.
     package func version(
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
-    ) throws(StoreFault) -> ObjectVersion? {
+    ) throws(StoreError) -> ObjectVersion? {
         if let head = try self.head(key, in: bucket), VersionName(of: head.version) == name {
             return .object(head)
         }
@@ -17,7 +17,7 @@ extension CatalogView {
     /// version may have replaced the one that was called `null`.
     func object(
         _ key: ObjectKey, in bucket: BucketName, version: VersionID
-    ) throws(StoreFault) -> ObjectHead? {
+    ) throws(StoreError) -> ObjectHead? {
         guard
             case .object(let head) = try self.version(VersionName(of: version), of: key, in: bucket),
             head.version == version
@@ -28,7 +28,7 @@ extension CatalogView {
     /// A version that is not current.
     func olderVersion(
         _ name: VersionName, of key: ObjectKey, in bucket: BucketName
-    ) throws(StoreFault) -> ObjectVersion? {
+    ) throws(StoreError) -> ObjectVersion? {
         guard let id = try self.olderVersion(named: name, of: key.utf8, in: bucket),
             let version = try self.row(
                 CatalogFamilies.rows, CatalogKeys.version(id, of: key.utf8, in: bucket),
@@ -41,7 +41,7 @@ extension CatalogView {
 
     private func olderVersion(
         named name: VersionName, of key: [UInt8], in bucket: BucketName
-    ) throws(StoreFault) -> VersionID? {
+    ) throws(StoreError) -> VersionID? {
         switch name {
         case .number(let version): version
         case .null:
@@ -59,7 +59,7 @@ extension CatalogView {
     ///   a while.
     func latestOlderVersion(
         of key: ObjectKey, in bucket: BucketName, behind gone: VersionID? = nil
-    ) throws(StoreFault) -> ObjectVersion? {
+    ) throws(StoreError) -> ObjectVersion? {
         let cursor = self.olderVersions(of: key, in: bucket)
         if let gone { cursor.seek(CatalogKeys.version(gone, of: key.utf8, in: bucket)) }
         return try Self.next(cursor)
@@ -72,7 +72,7 @@ extension CatalogView {
 
     private static func next(
         _ cursor: any OrderedCursor
-    ) throws(StoreFault) -> ObjectVersion? {
+    ) throws(StoreError) -> ObjectVersion? {
         guard let pair = try cursor.next() else { return nil }
         return try Self.decode(pair.value, of: CatalogFamilies.rows, pair.key)
     }
@@ -82,7 +82,7 @@ extension CatalogView {
     /// all versions that it hides.
     package func expiredVersions(
         of key: ObjectKey, in bucket: BucketName, by end: Timestamp, limit: Int
-    ) throws(StoreFault) -> [ObjectVersion] {
+    ) throws(StoreError) -> [ObjectVersion] {
         let cursor = self.olderVersions(of: key, in: bucket)
         let head = try self.head(key, in: bucket)
         var marker: ObjectVersion?
@@ -111,7 +111,7 @@ extension CatalogView {
     /// this does a binary search over the versions' log entries, whose numbers grow with time.
     private func latestVersion(
         of key: ObjectKey, in bucket: BucketName, madeBy end: Timestamp, _ cursor: any OrderedCursor
-    ) throws(StoreFault) -> ObjectVersion? {
+    ) throws(StoreError) -> ObjectVersion? {
         var later: UInt64 = 0
         for _ in 0..<Self.stepsBeforeSearch {
             guard let version = try Self.next(cursor) else { return nil }
@@ -145,7 +145,7 @@ extension CatalogView {
     ///   key after which to continue. That key is nil at the end.
     package func keysToExpire(
         in bucket: Bucket, after last: ObjectKey?, at time: Timestamp, limit: Int
-    ) throws(StoreFault) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
+    ) throws(StoreError) -> (due: [(key: ObjectKey, versions: Int)], next: ObjectKey?) {
         guard let lifetime = bucket.versionLifetime else { return ([], nil) }
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.versions(of: bucket.name)))
@@ -167,16 +167,16 @@ extension CatalogView {
         return (due, last)
     }
 
-    fileprivate static func object(ofVersion row: [UInt8]) throws(StoreFault) -> ObjectKey {
+    fileprivate static func object(ofVersion row: [UInt8]) throws(StoreError) -> ObjectKey {
         ObjectKey(
-            stored: try Self.read(row, "version") { (row) throws(FormatFault) in
+            stored: try Self.read(row, "version") { (row) throws(FormatError) in
                 try CatalogKeys.object(ofVersion: row)
             })
     }
 
     /// One page of all versions of a bucket's objects (Amazon S3, ListObjectVersions). Its cost
     /// depends only on the number of its entries and common prefixes.
-    package func versions(_ list: ListVersions) throws(StoreFault) -> VersionPage {
+    package func versions(_ list: ListVersions) throws(StoreError) -> VersionPage {
         var page = VersionPage()
         let limit = min(list.limit, CatalogLimits.listPage)
         guard limit > 0 else { return page }
@@ -201,7 +201,7 @@ extension CatalogView {
 
     fileprivate func idOfVersion(
         _ name: VersionName, of key: [UInt8], in bucket: BucketName
-    ) throws(StoreFault) -> VersionID? {
+    ) throws(StoreError) -> VersionID? {
         if let older = try self.olderVersion(named: name, of: key, in: bucket) { return older }
         let head = try self.head(ObjectKey(stored: key), in: bucket)
         return head.map(\.version).flatMap { VersionName(of: $0) == name ? $0 : nil }
@@ -219,7 +219,7 @@ private struct VersionWalk {
     /// The key of the previous version. Further versions of this key are not the latest.
     private var lastKey: [UInt8]?
 
-    init(_ list: ListVersions, over view: CatalogView) throws(StoreFault) {
+    init(_ list: ListVersions, over view: CatalogView) throws(StoreError) {
         let bucket = list.bucket
         self.bucket = bucket
         self.members = CatalogKeys.members(of: bucket)
@@ -267,7 +267,7 @@ private struct VersionWalk {
         return KeyOrder.precedes(other, head) ? other : head
     }
 
-    mutating func next() throws(StoreFault) -> ListedVersion? {
+    mutating func next() throws(StoreError) -> ListedVersion? {
         guard let key = self.nextKey else { return nil }
         defer { self.lastKey = key }
         if let (headKey, head) = self.head, headKey == key {
@@ -287,7 +287,7 @@ private struct VersionWalk {
     }
 
     /// Steps over all keys that begin with `prefix`.
-    mutating func pass(_ prefix: [UInt8]) throws(StoreFault) {
+    mutating func pass(_ prefix: [UInt8]) throws(StoreError) {
         self.seek(past: prefix)
         try self.advanceHead()
         try self.advanceOther()
@@ -300,7 +300,7 @@ private struct VersionWalk {
             self.others, past: CatalogKeys.versions(of: self.bucket, prefix: prefix))
     }
 
-    private mutating func advanceHead() throws(StoreFault) {
+    private mutating func advanceHead() throws(StoreError) {
         self.head = nil
         guard let pair = try self.heads.next() else { return }
         self.head = (
@@ -309,7 +309,7 @@ private struct VersionWalk {
         )
     }
 
-    private mutating func advanceOther() throws(StoreFault) {
+    private mutating func advanceOther() throws(StoreError) {
         self.other = nil
         guard let pair = try self.others.next() else { return }
         self.other = (

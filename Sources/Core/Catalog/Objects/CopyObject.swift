@@ -41,7 +41,7 @@ package struct CopyObject: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         guard
             let source = try entry.view.object(
@@ -61,7 +61,7 @@ package struct CopyObject: Command {
         let head = ObjectHead(
             version: entry.version(in: bucket), manifest: source.manifest,
             isInline: source.isInline, sealedFor: source.sealedFor, size: source.size,
-            modified: entry.now, entityTag: source.entityTag, sha256: source.sha256,
+            modified: entry.now, etag: source.etag, sha256: source.sha256,
             checksums: source.checksums, attributes: self.attributes ?? source.attributes)
         try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
         return .stored(head.version, at: head.modified)
@@ -78,7 +78,7 @@ extension CopyObject: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), source: try ObjectKey(from: &reader),
             version: VersionID(rawValue: try reader.read()), key: try ObjectKey(from: &reader),
@@ -99,7 +99,7 @@ extension CopyObject.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())

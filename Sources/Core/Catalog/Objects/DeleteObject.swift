@@ -29,7 +29,7 @@ package struct DeleteObject: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         let current = try entry.view.head(self.key, in: self.bucket)
         if let refusal: Outcome = self.precondition.refusal(for: current) { return refusal }
@@ -53,7 +53,7 @@ extension DeleteObject: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader),
             precondition: try ObjectPrecondition(from: &reader))
@@ -71,7 +71,7 @@ extension DeleteObject.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 26: self = .objectDeleted(existed: try reader.readBool())
         case 114: self = .objectHidden(by: VersionID(rawValue: try reader.read()))

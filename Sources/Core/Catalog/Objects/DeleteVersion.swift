@@ -26,7 +26,7 @@ package struct DeleteVersion: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let (key, name, objects) = (self.key, self.bucket, entry.objects)
         guard try entry.bucket(name) != nil else { return .noSuchBucket }
         let current = try entry.view.head(key, in: name)
@@ -57,7 +57,7 @@ extension DeleteVersion: WireMessage {
         writer.write(self.version)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader),
             version: try VersionName(from: &reader))
@@ -72,7 +72,7 @@ extension DeleteVersion.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 115: self = .versionDeleted(wasMarker: try reader.readBool())
         case 21: self = .noSuchBucket

@@ -26,7 +26,7 @@ package struct ExpireVersions: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             guard try reader.read(UInt8.self) == 116 else { throw reader.unknownOutcome }
             self = .versionsExpired(isDone: try reader.readBool())
         }
@@ -34,7 +34,7 @@ package struct ExpireVersions: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let lifetime = try entry.bucket(self.bucket)?.versionLifetime else {
             return .versionsExpired(isDone: true)
         }
@@ -55,7 +55,7 @@ extension ExpireVersions: WireMessage {
         writer.write(self.key)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader))
     }
 }

@@ -74,7 +74,7 @@ extension MemberListStart {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 0: self = .beginning
@@ -97,7 +97,7 @@ extension ListRequest: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         let prefix = try reader.readKeyBytes(field: "prefix")
         let delimiter = try reader.readBytes(
@@ -116,23 +116,23 @@ extension ListPage: WireMessage {
         writer.writeOptionalMessage(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             entries: try reader.readMessages(field: "entries", limit: CatalogLimits.listPage),
             commonPrefixes: try reader.readArray(
                 field: "common prefixes", limit: CatalogLimits.listPage
-            ) { (reader) throws(FormatFault) in try reader.readKeyBytes(field: "common prefix") },
+            ) { (reader) throws(FormatError) in try reader.readKeyBytes(field: "common prefix") },
             next: try reader.readOptionalMessage())
     }
 }
 
 extension ByteReader {
     /// A key, or a part of one.
-    mutating func readKeyBytes(field: String) throws(FormatFault) -> [UInt8] {
+    mutating func readKeyBytes(field: String) throws(FormatError) -> [UInt8] {
         Array(try self.readBytes(field: field, limit: CatalogLimits.objectKeyBytes.upperBound))
     }
 
-    mutating func readPageLimit(_ most: Int) throws(FormatFault) -> Int {
+    mutating func readPageLimit(_ most: Int) throws(FormatError) -> Int {
         let limit = Int(try self.read(UInt32.self))
         guard limit <= most else { throw .tooLarge(field: "page", size: limit, limit: most) }
         return limit

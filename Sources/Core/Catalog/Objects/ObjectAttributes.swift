@@ -5,12 +5,12 @@ internal import Wire
 package struct ObjectAttributes: Equatable, Sendable {
     package var contentType: String?
     /// Headers that responses repeat, such as `Cache-Control` and `Content-Disposition`.
-    package var headers: [ObjectField]
+    package var headers: [ObjectHeader]
     /// `x-amz-meta-…`, without that prefix, names in lower case.
-    package var metadata: [ObjectField]
+    package var metadata: [ObjectHeader]
 
     package init(
-        contentType: String? = nil, headers: [ObjectField] = [], metadata: [ObjectField] = []
+        contentType: String? = nil, headers: [ObjectHeader] = [], metadata: [ObjectHeader] = []
     ) {
         self.contentType = contentType
         self.headers = headers
@@ -18,7 +18,7 @@ package struct ObjectAttributes: Equatable, Sendable {
     }
 }
 
-package struct ObjectField: Equatable, Sendable {
+package struct ObjectHeader: Equatable, Sendable {
     package let name: String
     package let value: String
     package init(name: String, value: String) {
@@ -57,35 +57,35 @@ extension ObjectAttributes: WireMessage {
         writer.writeMessages(self.metadata)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        let contentType = try reader.readOptional { (reader) throws(FormatFault) in
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let contentType = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readString(
                 field: "content type", limit: CatalogLimits.contentTypeBytes)
         }
-        let headers = try Self.readFields(
+        let headers = try Self.readHeaders(
             "stored headers", limitBytes: CatalogLimits.storedHeadersBytes, from: &reader)
-        let metadata = try Self.readFields(
+        let metadata = try Self.readHeaders(
             "user metadata", limitBytes: CatalogLimits.userMetadataBytes, from: &reader)
         self.init(contentType: contentType, headers: headers, metadata: metadata)
     }
 
-    private static func readFields(
+    private static func readHeaders(
         _ name: String, limitBytes: Int, from reader: inout ByteReader
-    ) throws(FormatFault) -> [ObjectField] {
-        let fields = try reader.readMessages(
-            ObjectField.self, field: name, limit: CatalogLimits.fieldsPerObject)
-        let size = ObjectField.sizeBytes(of: fields)
+    ) throws(FormatError) -> [ObjectHeader] {
+        let headers = try reader.readMessages(
+            ObjectHeader.self, field: name, limit: CatalogLimits.headersPerObject)
+        let size = ObjectHeader.sizeBytes(of: headers)
         guard size <= limitBytes else {
             throw .tooLarge(field: name, size: size, limit: limitBytes)
         }
-        return fields
+        return headers
     }
 }
 
-extension ObjectField: WireMessage {
+extension ObjectHeader: WireMessage {
     /// Names and values together, which is what the limits count.
-    package static func sizeBytes(of fields: [ObjectField]) -> Int {
-        fields.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
+    package static func sizeBytes(of headers: [ObjectHeader]) -> Int {
+        headers.reduce(0) { $0 + $1.name.utf8.count + $1.value.utf8.count }
     }
 
     package func encode(into writer: inout ByteWriter) {
@@ -93,7 +93,7 @@ extension ObjectField: WireMessage {
         writer.writeString(self.value)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let limit = CatalogLimits.storedHeadersBytes
         self.init(
             name: try reader.readString(field: "field name", limit: limit),
@@ -108,7 +108,7 @@ extension ObjectChecksum: WireMessage {
         writer.writeBytes(self.value)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let algorithm = ChecksumAlgorithm(rawValue: try reader.read(UInt8.self)) else {
             throw .invalid(field: "checksum algorithm", offset: at)

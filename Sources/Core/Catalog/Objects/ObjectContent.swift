@@ -44,10 +44,10 @@ extension ObjectContent: WireMessage {
         writer.write(self.deduplication)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let layout = LayoutVersion(try reader.read())
         let bucketVersion = VersionID(rawValue: try reader.read())
-        let oldestSealed = try reader.readOptional { (reader) throws(FormatFault) in
+        let oldestSealed = try reader.readOptional { (reader) throws(FormatError) in
             try reader.readTimestamp()
         }
         let at = reader.offset
@@ -75,8 +75,8 @@ extension ObjectContent: WireMessage {
 
 extension ByteReader {
     /// An optional SHA-256, as `PutObject` and `ObjectHead` carry it.
-    mutating func readSHA256() throws(FormatFault) -> [UInt8]? {
-        try self.readOptional { (reader) throws(FormatFault) in
+    mutating func readSHA256() throws(FormatError) -> [UInt8]? {
+        try self.readOptional { (reader) throws(FormatError) in
             let at = reader.offset
             let digest = Array(try reader.readBytes(field: "sha256", limit: 32))
             guard digest.count == 32 else { throw .invalid(field: "sha256", offset: at) }

@@ -21,18 +21,18 @@ package struct ListedObject: Equatable, Sendable {
     package let version: VersionID
     package let size: UInt64
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
 
     package init(
         key: ObjectKey, version: VersionID, size: UInt64, modified: Timestamp,
-        entityTag: EntityTag, checksums: [ObjectChecksum]
+        etag: ObjectETag, checksums: [ObjectChecksum]
     ) {
         self.key = key
         self.version = version
         self.size = size
         self.modified = modified
-        self.entityTag = entityTag
+        self.etag = etag
         self.checksums = checksums
     }
 }
@@ -64,7 +64,7 @@ extension ListStart {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 0: self = .beginning
@@ -81,15 +81,15 @@ extension ListedObject: WireMessage {
         writer.write(self.version.rawValue)
         writer.write(self.size)
         writer.write(self.modified)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeMessages(self.checksums)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             key: try ObjectKey(from: &reader), version: VersionID(rawValue: try reader.read()),
             size: try reader.read(), modified: try reader.readTimestamp(),
-            entityTag: try EntityTag(from: &reader),
+            etag: try ObjectETag(from: &reader),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject))
     }
@@ -102,7 +102,7 @@ extension ListBuckets: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             owner: try reader.readOptionalMessage(), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.bucketPage))

@@ -9,9 +9,9 @@ package enum ObjectPrecondition: Equatable, Sendable {
     /// `If-Match: *`
     case present
     /// `If-Match: "…"`
-    case matches(EntityTag)
+    case matches(ObjectETag)
     /// `If-None-Match: "…"`: there is no current version, or one with another tag.
-    case differs(EntityTag)
+    case differs(ObjectETag)
 }
 
 extension ObjectPrecondition {
@@ -20,8 +20,8 @@ extension ObjectPrecondition {
         case .none: true
         case .absent: current == nil
         case .present: current != nil
-        case .matches(let tag): current?.entityTag == tag
-        case .differs(let tag): current?.entityTag != tag
+        case .matches(let tag): current?.etag == tag
+        case .differs(let tag): current?.etag != tag
         }
     }
 
@@ -33,8 +33,8 @@ extension ObjectPrecondition {
         case .absent: current == nil ? nil : .preconditionFailed
         case .present: current == nil ? .noSuchKey : nil
         case .matches(let tag):
-            current.map { $0.entityTag == tag ? nil : .preconditionFailed } ?? .noSuchKey
-        case .differs(let tag): current?.entityTag == tag ? .preconditionFailed : nil
+            current.map { $0.etag == tag ? nil : .preconditionFailed } ?? .noSuchKey
+        case .differs(let tag): current?.etag == tag ? .preconditionFailed : nil
         }
     }
 }
@@ -57,14 +57,14 @@ extension ObjectPrecondition: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 0: self = .none
         case 1: self = .absent
         case 2: self = .present
-        case 3: self = .matches(try EntityTag(from: &reader))
-        case 4: self = .differs(try EntityTag(from: &reader))
+        case 3: self = .matches(try ObjectETag(from: &reader))
+        case 4: self = .differs(try ObjectETag(from: &reader))
         default: throw .invalid(field: "precondition", offset: at)
         }
     }

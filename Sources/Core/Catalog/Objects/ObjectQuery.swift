@@ -21,7 +21,7 @@ package struct ObjectQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<FoundObject> {
+    ) throws(StoreError) -> QueryResult<FoundObject> {
         guard let head = try view.head(self.key, in: self.bucket) else {
             return try view.hasBucket(self.bucket) ? .absent : .noSuchBucket
         }
@@ -37,7 +37,7 @@ extension ObjectQuery: WireMessage {
         writer.write(self.withManifest)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         self.init(
             try ObjectKey(from: &reader), in: bucket, withManifest: try reader.readBool())
@@ -56,7 +56,7 @@ package struct FoundObject: Equatable, Sendable {
 
     init(
         _ head: ObjectHead, in bucket: BucketName, withManifest: Bool, _ view: CatalogView
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         guard withManifest else {
             self.init(head, nil)
             return
@@ -74,7 +74,7 @@ extension FoundObject: WireMessage {
         writer.writeOptionalMessage(self.manifest)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ObjectHead(from: &reader), try reader.readOptionalMessage())
     }
 }

@@ -12,7 +12,7 @@ struct Objects {
     func hasQuota(
         for sizeBytes: UInt64, replacing current: ObjectHead?, in bucket: Bucket,
         heldBytes: UInt64 = 0
-    ) throws(StoreFault) -> Bool {
+    ) throws(StoreError) -> Bool {
         let released = current.map { Self.isKept($0, in: bucket) ? 0 : $0.size } ?? 0
         let growth =
             Int64(clamping: sizeBytes)
@@ -25,14 +25,14 @@ struct Objects {
     }
 
     /// Releases the bytes and the quota of a version that is deleted.
-    func release(_ head: ObjectHead, in bucket: BucketName) throws(StoreFault) {
+    func release(_ head: ObjectHead, in bucket: BucketName) throws(StoreError) {
         try self.entry.manifests.releaseManifest(of: head, in: bucket)
         try self.entry.quotas.addUsage(-Int64(clamping: head.size), to: bucket)
     }
 
     /// Makes a new version the current one of its key.
     func makeCurrent(_ head: ObjectHead, of key: ObjectKey, in bucket: BucketName)
-        throws(StoreFault)
+        throws(StoreError)
     {
         try self.entry.quotas.addUsage(Int64(clamping: head.size), to: bucket)
         self.entry.put(CatalogFamilies.heads, CatalogKeys.head(key, in: bucket), head.row)
@@ -45,7 +45,7 @@ struct Objects {
     /// `null` version, because the next version takes that name.
     func supersede(
         _ current: ObjectHead?, of key: ObjectKey, in bucket: Bucket
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         if let current {
             if Self.isKept(current, in: bucket) {
                 self.keep(.object(current), of: key, in: bucket.name)
@@ -82,7 +82,7 @@ struct Objects {
     /// Deletes a version that is not current, and releases its bytes.
     func delete(
         _ version: ObjectVersion, of key: ObjectKey, in bucket: BucketName
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.deleteRows(of: version.id, of: key, in: bucket)
         if case .object(let head) = version {
             try self.release(head, in: bucket)
@@ -93,7 +93,7 @@ struct Objects {
     /// version current, unless it is a delete marker.
     func restoreLatest(
         of key: ObjectKey, in bucket: BucketName, behind gone: VersionID? = nil
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let latest = try self.entry.view.latestOlderVersion(of: key, in: bucket, behind: gone)
         guard case .object(let head) = latest else { return }
         self.deleteRows(of: head.version, of: key, in: bucket)

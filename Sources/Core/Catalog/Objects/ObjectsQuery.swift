@@ -14,7 +14,7 @@ package struct ObjectsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<ObjectPage> {
+    ) throws(StoreError) -> QueryResult<ObjectPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.objects(self.list))
     }
@@ -23,7 +23,7 @@ package struct ObjectsQuery: Query {
 extension ObjectsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.list) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListObjects(from: &reader))
     }
 }

@@ -10,7 +10,7 @@ package struct PutObject: Command {
     package let bucket: BucketName
     package let key: ObjectKey
     package let size: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     /// The hash of the whole object, 32 bytes. Nil if it is unknown.
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
@@ -19,7 +19,7 @@ package struct PutObject: Command {
     package let precondition: ObjectPrecondition
 
     package init(
-        bucket: BucketName, key: ObjectKey, size: UInt64, entityTag: EntityTag,
+        bucket: BucketName, key: ObjectKey, size: UInt64, etag: ObjectETag,
         sha256: [UInt8]? = nil, checksums: [ObjectChecksum] = [],
         attributes: ObjectAttributes = ObjectAttributes(), content: ObjectContent,
         precondition: ObjectPrecondition = .none
@@ -27,7 +27,7 @@ package struct PutObject: Command {
         self.bucket = bucket
         self.key = key
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.attributes = attributes
@@ -51,7 +51,7 @@ package struct PutObject: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.bucket(self.bucket) else { return .noSuchBucket }
         // Must come before the precondition, which is about objects of the bucket that the client
         // meant.
@@ -73,7 +73,7 @@ package struct PutObject: Command {
         let head = ObjectHead(
             version: version, manifest: manifest, isInline: self.content.manifest.isInline,
             sealedFor: bucket.version, size: self.size, modified: entry.now,
-            entityTag: self.entityTag, sha256: self.sha256, checksums: self.checksums,
+            etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: self.attributes)
         try entry.objects.makeCurrent(head, of: self.key, in: self.bucket)
         return .stored(head.version, at: head.modified)
@@ -85,7 +85,7 @@ extension PutObject: WireMessage {
         writer.write(self.bucket)
         writer.write(self.key)
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.attributes)
@@ -93,12 +93,12 @@ extension PutObject: WireMessage {
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         let key = try ObjectKey(from: &reader)
         let sizeOffset = reader.offset
         let size = try reader.read(UInt64.self)
-        let entityTag = try EntityTag(from: &reader)
+        let etag = try ObjectETag(from: &reader)
         let sha256 = try reader.readSHA256()
         let checksums = try reader.readMessages(
             ObjectChecksum.self, field: "checksums", limit: CatalogLimits.checksumsPerObject)
@@ -106,7 +106,7 @@ extension PutObject: WireMessage {
         let content = try ObjectContent(from: &reader)
         guard content.allows(size: size) else { throw .invalid(field: "size", offset: sizeOffset) }
         self.init(
-            bucket: bucket, key: key, size: size, entityTag: entityTag, sha256: sha256,
+            bucket: bucket, key: key, size: size, etag: etag, sha256: sha256,
             checksums: checksums, attributes: attributes, content: content,
             precondition: try ObjectPrecondition(from: &reader))
     }
@@ -125,7 +125,7 @@ extension PutObject.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())

@@ -25,7 +25,7 @@ package struct VersionQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<FoundVersion> {
+    ) throws(StoreError) -> QueryResult<FoundVersion> {
         switch try view.version(self.version, of: self.key, in: self.bucket) {
         case .object(let head):
             return .found(
@@ -45,7 +45,7 @@ extension VersionQuery: WireMessage {
         writer.write(self.withManifest)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let bucket = try BucketName(from: &reader)
         let key = try ObjectKey(from: &reader)
         self.init(
@@ -72,7 +72,7 @@ extension FoundVersion: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 4: self = .object(try FoundObject(from: &reader))
         case 113:

@@ -106,7 +106,7 @@ package struct ListedVersion: Equatable, Sendable {
 extension Versioning: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let versioning = Self(rawValue: try reader.read()) else {
             throw .invalid(field: "versioning", offset: at)
@@ -123,7 +123,7 @@ extension VersionName: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let version = VersionID(rawValue: try reader.read())
         guard version.rawValue == 0 || version.isNumbered else {
@@ -141,8 +141,8 @@ extension ByteWriter {
 }
 
 extension ByteReader {
-    mutating func readVersionLifetime() throws(FormatFault) -> Duration? {
-        try self.readOptional { (reader) throws(FormatFault) in
+    mutating func readVersionLifetime() throws(FormatError) -> Duration? {
+        try self.readOptional { (reader) throws(FormatError) in
             .seconds(Int64(try reader.read(UInt32.self)))
         }
     }
@@ -160,7 +160,7 @@ extension ObjectVersion: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1: self = .object(try ObjectHead(from: &reader))
@@ -186,7 +186,7 @@ extension ListedVersion: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let isLatest = try reader.readBool()
         let at = reader.offset
         switch try reader.read(UInt8.self) {

@@ -14,7 +14,7 @@ package struct VersionsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<VersionPage> {
+    ) throws(StoreError) -> QueryResult<VersionPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.versions(self.list))
     }
@@ -23,7 +23,7 @@ package struct VersionsQuery: Query {
 extension VersionsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.list) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListVersions(from: &reader))
     }
 }

@@ -17,25 +17,25 @@ extension CatalogKeys {
     }
 
     static func grant(
-        on item: ItemNumber, to person: PersonName, in drive: BucketName
+        on item: ItemNumber, to user: UserName, in drive: BucketName
     ) -> [UInt8] {
         Self.key(.grant) {
             $0.write(membersOf: drive)
             $0.write(item.rawValue)
-            $0.writeRaw(person.text.utf8)
+            $0.writeRaw(user.text.utf8)
         }
     }
 
-    /// The item and the person in a key that `grant` made.
-    static func grant(ofKey key: [UInt8]) throws(FormatFault) -> (ItemNumber, PersonName) {
+    /// The item and the user in a key that `grant` made.
+    static func grant(ofKey key: [UInt8]) throws(FormatError) -> (ItemNumber, UserName) {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.readMembers()
         let item = ItemNumber(rawValue: try reader.read())
-        guard let person = PersonName(String(decoding: reader.readRest(), as: UTF8.self)) else {
-            throw .invalid(field: "person", offset: 0)
+        guard let user = UserName(String(decoding: reader.readRest(), as: UTF8.self)) else {
+            throw .invalid(field: "user", offset: 0)
         }
-        return (item, person)
+        return (item, user)
     }
 
     // MARK: Shares
@@ -48,22 +48,22 @@ extension CatalogKeys {
         }
     }
 
-    static func shares(with person: PersonName) -> [UInt8] {
-        Self.key(.share) { $0.write(membersOf: person.drive) }
+    static func shares(with user: UserName) -> [UInt8] {
+        Self.key(.share) { $0.write(membersOf: user.drive) }
     }
 
-    static func share(of item: DriveItem, with person: PersonName) -> [UInt8] {
+    static func share(of item: DriveItem, with user: UserName) -> [UInt8] {
         Self.key(.share) {
-            $0.write(membersOf: person.drive)
+            $0.write(membersOf: user.drive)
             $0.writeEscaped(item.drive.text.utf8)
             $0.write(item.number.rawValue)
         }
     }
 
-    static func mounts(of person: PersonName) -> [UInt8] {
+    static func mounts(of user: UserName) -> [UInt8] {
         Self.key(.mounts) {
-            $0.write(person.slot.rawValue)
-            $0.writeRaw(person.text.utf8)
+            $0.write(user.slot.rawValue)
+            $0.writeRaw(user.text.utf8)
         }
     }
 

@@ -4,7 +4,7 @@ internal import Wire
 
 extension CatalogView {
     /// Notices that are still to be told, of slots that the group owns.
-    package func shareNotices(limit: Int) throws(StoreFault) -> [ShareNotice] {
+    package func shareNotices(limit: Int) throws(StoreError) -> [ShareNotice] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: [CatalogKeys.Kind.shareNotice.rawValue]))
         var notices: [ShareNotice] = []
@@ -17,18 +17,18 @@ extension CatalogView {
         return notices
     }
 
-    func links(to item: DriveItem) throws(StoreFault) -> [DriveLink] {
+    func links(to item: DriveItem) throws(StoreError) -> [DriveLink] {
         try self.links(CatalogKeys.links(to: item), in: item.drive, limit: .max)
     }
 
     /// The links to any item of a drive.
-    func links(in drive: BucketName, limit: Int) throws(StoreFault) -> [DriveLink] {
+    func links(in drive: BucketName, limit: Int) throws(StoreError) -> [DriveLink] {
         try self.links(CatalogKeys.links(in: drive), in: drive, limit: limit)
     }
 
     private func links(
         _ prefix: [UInt8], in drive: BucketName, limit: Int
-    ) throws(StoreFault) -> [DriveLink] {
+    ) throws(StoreError) -> [DriveLink] {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var links: [DriveLink] = []
         while links.count < limit, let row = try cursor.next() {
@@ -38,7 +38,7 @@ extension CatalogView {
     }
 
     /// The link that a key of the index by item names.
-    func link(indexedAs key: [UInt8], in drive: BucketName) throws(StoreFault) -> DriveLink {
+    func link(indexedAs key: [UInt8], in drive: BucketName) throws(StoreError) -> DriveLink {
         guard let token = SessionToken(sha256: Array(key.suffix(SessionToken.bytes))),
             let link = try self.row(
                 CatalogFamilies.rows, CatalogKeys.driveLink(token, in: drive.slot),
@@ -47,26 +47,26 @@ extension CatalogView {
         return link
     }
 
-    /// People with a job of which nothing was written down since a time: its edge has died.
-    package func peopleWithSilentJobs(
+    /// Users with a job of which nothing was written down since a time: its edge has died.
+    package func usersWithSilentJobs(
         since time: Timestamp, limit: Int
-    ) throws(StoreFault) -> [PersonName] {
+    ) throws(StoreError) -> [UserName] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: [CatalogKeys.Kind.driveJob.rawValue]))
-        var people: [PersonName] = []
-        while people.count < limit, let row = try cursor.next() {
+        var users: [UserName] = []
+        while users.count < limit, let row = try cursor.next() {
             let job: DriveJob = try Self.decode(row.value, of: CatalogFamilies.rows, row.key)
-            guard job.state == .running, job.updated < time, people.last != job.person,
-                case .owned = try self.ownership(of: job.person.slot)
+            guard job.state == .running, job.updated < time, users.last != job.user,
+                case .owned = try self.ownership(of: job.user.slot)
             else { continue }
-            people.append(job.person)
+            users.append(job.user)
         }
-        return people
+        return users
     }
 
-    func jobs(of person: PersonName) throws(StoreFault) -> [DriveJob] {
+    func jobs(of user: UserName) throws(StoreError) -> [DriveJob] {
         let cursor = self.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.jobs(of: person)))
+            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.jobs(of: user)))
         var jobs: [DriveJob] = []
         while let row = try cursor.next() {
             jobs.append(try Self.decode(row.value, of: CatalogFamilies.rows, row.key))
@@ -76,13 +76,13 @@ extension CatalogView {
 
     // MARK: Mounts
 
-    func mounts(of person: PersonName) throws(StoreFault) -> MountTable {
-        try self.row(CatalogFamilies.rows, CatalogKeys.mounts(of: person), as: MountTable.self)
+    func mounts(of user: UserName) throws(StoreError) -> MountTable {
+        try self.row(CatalogFamilies.rows, CatalogKeys.mounts(of: user), as: MountTable.self)
             ?? MountTable(revision: VersionID(rawValue: 0), mounts: [])
     }
 
-    /// Whether the root of the person's drive has an item of this name.
-    func hasOwnItem(_ name: ItemName, of person: PersonName) throws(StoreFault) -> Bool {
-        try self.drive(person.drive).item(at: .child(of: .root, key: name.key)) != nil
+    /// Whether the root of the user's drive has an item of this name.
+    func hasOwnItem(_ name: ItemName, of user: UserName) throws(StoreError) -> Bool {
+        try self.drive(user.drive).item(at: .child(of: .root, key: name.key)) != nil
     }
 }

@@ -26,7 +26,7 @@ package struct ChangeDriveLink: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
         guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
@@ -57,7 +57,7 @@ package struct LinkChanges: Equatable, Sendable {
     /// From now on.
     package var lifetimeSeconds: NewSetting<UInt32>?
     package var password: NewSetting<PasswordRecord>?
-    package var mostDownloads: NewSetting<UInt32>?
+    package var maxDownloads: NewSetting<UInt32>?
 
     package init() {}
 }
@@ -85,9 +85,9 @@ extension DriveLink {
             self.ends = lifetime.value.map { now + .seconds(Int64($0)) }
         }
         if let password = changes.password { self.password = password.value }
-        if let most = changes.mostDownloads { self.terms.mostDownloads = most.value }
+        if let most = changes.maxDownloads { self.terms.maxDownloads = most.value }
         // They are counted only for a limit.
-        if self.terms.mostDownloads == nil { self.downloads = [] }
+        if self.terms.maxDownloads == nil { self.downloads = [] }
     }
 }
 
@@ -99,7 +99,7 @@ extension ChangeDriveLink: WireMessage {
         writer.write(self.changes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let token = try SessionToken(from: &reader)
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
@@ -115,28 +115,28 @@ extension LinkChanges: WireMessage {
             writer.writeOptional(lifetime.value) { $0.write($1) }
         }
         writer.writeOptional(self.password) { $0.writeOptionalMessage($1.value) }
-        writer.writeOptional(self.mostDownloads) { writer, most in
+        writer.writeOptional(self.maxDownloads) { writer, most in
             writer.writeOptional(most.value) { $0.write($1) }
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        func number(_ reader: inout ByteReader) throws(FormatFault) -> NewSetting<UInt32> {
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        func number(_ reader: inout ByteReader) throws(FormatError) -> NewSetting<UInt32> {
             NewSetting(
-                try reader.readOptional { (reader) throws(FormatFault) in
+                try reader.readOptional { (reader) throws(FormatError) in
                     try reader.read(UInt32.self)
                 })
         }
-        self.label = try reader.readOptional { (reader) throws(FormatFault) in
-            try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes)
+        self.label = try reader.readOptional { (reader) throws(FormatError) in
+            try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
         }
-        self.role = try reader.readOptional { (reader) throws(FormatFault) in
+        self.role = try reader.readOptional { (reader) throws(FormatError) in
             try DriveRole(from: &reader)
         }
         self.lifetimeSeconds = try reader.readOptional(number)
-        self.password = try reader.readOptional { (reader) throws(FormatFault) in
+        self.password = try reader.readOptional { (reader) throws(FormatError) in
             NewSetting(try reader.readOptionalMessage(PasswordRecord.self))
         }
-        self.mostDownloads = try reader.readOptional(number)
+        self.maxDownloads = try reader.readOptional(number)
     }
 }

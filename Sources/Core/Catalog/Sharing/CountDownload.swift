@@ -46,12 +46,12 @@ package struct CountDownload: Command {
 
     package var slot: Slot? { self.tokenSlot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.driveLink(self.token, in: self.tokenSlot)
         guard var link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self) else {
             return .noSuchLink
         }
-        guard let most = link.terms.mostDownloads else { return .downloadCounted }
+        guard let most = link.terms.maxDownloads else { return .downloadCounted }
         let known = link.downloads.lastIndex {
             $0.ticket == self.ticket && $0.counted + CatalogLimits.downloadLifetime > entry.now
         }
@@ -112,7 +112,7 @@ extension CountDownload: WireMessage {
         writer.write(bytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.token = try SessionToken(from: &reader)
         self.tokenSlot = Slot(rawValue: try reader.read())
         self.ticket = DownloadTicket(try reader.read(), content: try reader.read())
@@ -135,7 +135,7 @@ extension CountedDownload: WireMessage {
         writer.write(self.remainingBytes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             ticket: DownloadTicket(try reader.read(), content: try reader.read()),
             counted: try reader.readTimestamp(), remainingBytes: try reader.read())
@@ -151,7 +151,7 @@ struct CountedDownloadVersion2: WireMessage {
         writer.write(self.download.counted)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         self.download = CountedDownload(
             ticket: DownloadTicket(try reader.read(), content: 0),
             counted: try reader.readTimestamp(), remainingBytes: 0)

@@ -4,13 +4,13 @@ internal import Wire
 
 /// A link that opens an item of a drive to everybody who has it.
 ///
-/// A request by a link counts as a request of the person who made it, for this item alone and with the link's role. So
-/// the link ends with that person's right.
+/// A request by a link counts as a request of the user who made it, for this item alone and with the link's role. So
+/// the link ends with that user's right.
 package struct DriveLink: Equatable, Sendable {
     /// The hash of the link's secret.
     package let token: SessionToken
     package let item: DriveItem
-    package let maker: PersonName
+    package let creator: UserName
     /// What the maker knows it by.
     package internal(set) var label: String
     package let created: Timestamp
@@ -24,7 +24,7 @@ package struct DriveLink: Equatable, Sendable {
 
     /// By whom a request by the link is judged.
     package var subject: Subject {
-        var subject = Subject(self.maker)
+        var subject = Subject(self.creator)
         subject.scope = AccessScope(self.terms.role, on: self.item)
         return subject
     }
@@ -34,7 +34,7 @@ package struct DriveLink: Equatable, Sendable {
 package struct LinkTerms: Equatable, Sendable {
     package var role = DriveRole.viewer
     /// Nil: no limit. Otherwise at most `CatalogLimits.downloadsPerLink`.
-    package var mostDownloads: UInt32?
+    package var maxDownloads: UInt32?
 
     package init() {}
 }
@@ -47,13 +47,13 @@ enum DriveLinkRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let link = try DriveLink(decoding: value)
         try self.check(key, is: CatalogKeys.driveLink(link.token, in: link.item.drive.slot))
         return SlotRowTraces(index: [CatalogKeys.link(link.token, to: link.item)])
     }
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try DriveLink(decoding: value).ends
     }
 }
@@ -92,7 +92,7 @@ package struct CreateDriveLink: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         if let refusal = try tree.refusal(of: self.subject, as: .manager, on: found.items) {
@@ -108,7 +108,7 @@ package struct CreateDriveLink: DriveCommand {
         }
         // A link opens nothing that its maker couldn't open.
         var link = DriveLink(
-            token: self.token, item: place, maker: self.subject.person, label: self.label,
+            token: self.token, item: place, creator: self.subject.user, label: self.label,
             created: entry.now, ends: self.lifetimeSeconds.map { entry.now + .seconds(Int64($0)) },
             password: self.password)
         link.terms = self.terms
@@ -143,7 +143,7 @@ package struct DeleteDriveLink: Command {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.driveLink(self.token, in: self.drive.slot)
         guard let link = try entry.view.row(CatalogFamilies.rows, key, as: DriveLink.self),
             link.item.drive == self.drive
@@ -161,8 +161,8 @@ package struct DeleteDriveLink: Command {
 
     private func mayDelete(
         _ link: DriveLink, to items: [Item], _ entry: OpenEntry
-    ) throws(StoreFault) -> Bool {
-        if link.maker == self.subject.person { return true }
+    ) throws(StoreError) -> Bool {
+        if link.creator == self.subject.user { return true }
         let drive = entry.view.drive(self.drive)
         guard let owner = try drive.owner() else { return false }
         let access = try drive.access(of: self.subject, to: items, ownedBy: owner)
@@ -182,14 +182,14 @@ extension CreateDriveLink: WireMessage {
         if self.terms != LinkTerms() { writer.write(self.terms) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)
         self.init(
             try SessionToken(from: &reader), to: path, in: drive, by: subject,
-            label: try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes),
-            lifetimeSeconds: try reader.readOptional { (reader) throws(FormatFault) in
+            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
+            lifetimeSeconds: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.read()
             },
             password: try reader.readOptionalMessage())
@@ -200,12 +200,12 @@ extension CreateDriveLink: WireMessage {
 extension LinkTerms: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.role.rawValue)
-        writer.writeOptional(self.mostDownloads) { $0.write($1) }
+        writer.writeOptional(self.maxDownloads) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.role = try DriveRole(from: &reader)
-        self.mostDownloads = try reader.readOptional { (reader) throws(FormatFault) in
+        self.maxDownloads = try reader.readOptional { (reader) throws(FormatError) in
             try reader.read()
         }
     }
@@ -218,7 +218,7 @@ extension DeleteDriveLink: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let token = try SessionToken(from: &reader)
         let drive = try BucketName(from: &reader)
         self.init(token, in: drive, by: try Subject(from: &reader))
@@ -236,7 +236,7 @@ extension DriveLink: WireMessage {
         writer.write(hasTerms ? Self.versionWithByteCounts : 1)
         writer.write(self.token)
         writer.write(self.item)
-        writer.write(self.maker)
+        writer.write(self.creator)
         writer.writeString(self.label)
         writer.write(self.created)
         writer.writeOptional(self.ends) { $0.write($1) }
@@ -246,14 +246,14 @@ extension DriveLink: WireMessage {
         writer.writeMessages(self.downloads)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithByteCounts)
         self.init(
             token: try SessionToken(from: &reader), item: try DriveItem(from: &reader),
-            maker: try PersonName(from: &reader),
-            label: try reader.readString(field: "label", limit: CatalogLimits.personLabelBytes),
+            creator: try UserName(from: &reader),
+            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
             created: try reader.readTimestamp(),
-            ends: try reader.readOptional { (reader) throws(FormatFault) in
+            ends: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             },
             password: try reader.readOptionalMessage())

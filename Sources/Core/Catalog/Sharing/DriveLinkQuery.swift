@@ -17,7 +17,7 @@ package struct DriveLinkQuery: Query {
 
     package var slot: Slot? { self.tokenSlot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<DriveLink> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<DriveLink> {
         let key = CatalogKeys.driveLink(self.token, in: self.tokenSlot)
         let now = try view.applied()?.time ?? AppliedPosition.start.time
         guard let link = try view.row(CatalogFamilies.rows, key, as: DriveLink.self),
@@ -44,7 +44,7 @@ package struct DriveLinksQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[DriveLink]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveLink]> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path)
@@ -61,7 +61,7 @@ package struct DriveLinksQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [DriveLink] {
+    ) throws(FormatError) -> [DriveLink] {
         try reader.readMessages(field: "links", limit: CatalogLimits.linksPerItem)
     }
 }
@@ -81,7 +81,7 @@ package struct AllDriveLinksQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[DriveLink]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[DriveLink]> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner(), let root = try drive.item(.root) else {
             return .noSuchBucket
@@ -98,7 +98,7 @@ package struct AllDriveLinksQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [DriveLink] {
+    ) throws(FormatError) -> [DriveLink] {
         try reader.readMessages(field: "links", limit: CatalogLimits.listPage)
     }
 }
@@ -109,7 +109,7 @@ extension AllDriveLinksQuery: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(in: drive, for: try Subject(from: &reader))
     }
@@ -121,7 +121,7 @@ extension DriveLinkQuery: WireMessage {
         writer.write(self.tokenSlot.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let token = try SessionToken(from: &reader)
         self.init(token, in: Slot(rawValue: try reader.read()))
     }
@@ -134,7 +134,7 @@ extension DriveLinksQuery: WireMessage {
         writer.write(self.subject)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let path = try ItemPath(from: &reader)
         let drive = try BucketName(from: &reader)
         self.init(to: path, in: drive, for: try Subject(from: &reader))

@@ -1,7 +1,7 @@
 package import Primitives
 internal import Wire
 
-/// The names that a person's mounts have had. A device may still have a folder of such a name, with files that must not
+/// The names that a user's mounts have had. A device may still have a folder of such a name, with files that must not
 /// get into the next share.
 package struct FormerNames: Equatable, Sendable {
     /// Hashes of the names' keys, oldest first. At most `CatalogLimits.formerMountNames`.
@@ -33,12 +33,12 @@ extension FormerNames: WireMessage {
         writer.writeArray(self.hashes) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         self.hashes = try reader.readArray(
             field: "former names", limit: CatalogLimits.formerMountNames
         ) {
-            (reader) throws(FormatFault) in try reader.read()
+            (reader) throws(FormatError) in try reader.read()
         }
         guard !self.isEmpty else { throw .invalid(field: "former names", offset: at) }
     }

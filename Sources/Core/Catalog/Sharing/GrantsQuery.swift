@@ -19,7 +19,7 @@ package struct GrantsQuery: Query {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[ItemGrant]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[ItemGrant]> {
         let drive = view.drive(self.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(self.path ?? ItemPath())
@@ -41,13 +41,13 @@ package struct GrantsQuery: Query {
 
     private func grants(
         _ prefix: [UInt8], _ drive: DriveView, for access: ItemAccess
-    ) throws(StoreFault) -> [ItemGrant] {
+    ) throws(StoreError) -> [ItemGrant] {
         let cursor = drive.view.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var grants: [ItemGrant] = []
         while grants.count < CatalogLimits.listPage, let row = try cursor.next() {
             let number: ItemNumber
-            let recipient: PersonName
-            do throws(FormatFault) {
+            let recipient: UserName
+            do throws(FormatError) {
                 (number, recipient) = try CatalogKeys.grant(ofKey: row.key)
             } catch { throw .corrupt("\(Hex.encode(row.key)) is no grant: \(error)") }
             guard let item = try drive.item(number), let folders = try drive.folders(above: item)
@@ -66,14 +66,14 @@ package struct GrantsQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [ItemGrant] {
+    ) throws(FormatError) -> [ItemGrant] {
         try reader.readMessages(field: "grants", limit: CatalogLimits.listPage)
     }
 }
 
 package struct ItemGrant: Equatable, Sendable {
     package let place: LocatedItem
-    package let recipient: PersonName
+    package let recipient: UserName
     package let grant: Grant
 }
 
@@ -84,7 +84,7 @@ extension GrantsQuery: WireMessage {
         writer.writeOptionalMessage(self.path)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.drive = try BucketName(from: &reader)
         self.subject = try Subject(from: &reader)
         self.path = try reader.readOptionalMessage()
@@ -98,9 +98,9 @@ extension ItemGrant: WireMessage {
         writer.write(self.grant)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            place: try LocatedItem(from: &reader), recipient: try PersonName(from: &reader),
+            place: try LocatedItem(from: &reader), recipient: try UserName(from: &reader),
             grant: try Grant(from: &reader))
     }
 }

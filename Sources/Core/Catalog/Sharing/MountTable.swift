@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An item of another drive that sync clients find in the root of a person's own drive, and its name there.
+/// An item of another drive that sync clients find in the root of a user's own drive, and its name there.
 package struct Mount: Equatable, Sendable {
     package let item: DriveItem
     package let name: ItemName
@@ -13,7 +13,7 @@ package struct Mount: Equatable, Sendable {
     }
 }
 
-/// The mounts of a person. Names stay the same when other items come and go.
+/// The mounts of a user. Names stay the same when other items come and go.
 package struct MountTable: Equatable, Sendable {
     /// Of the last change; 0: there was none.
     package let revision: VersionID
@@ -38,20 +38,20 @@ enum MountRows: SlotRowKind {
     static let firstByte: CatalogKeys.Kind? = .mounts
 }
 
-/// Asks for the mounts of a person.
+/// Asks for the mounts of a user.
 package struct MountsQuery: Query {
     package static let rules = QueryRules(tag: 88, answerTag: 88, mayAnswerFromMemory: false)
 
-    package let person: PersonName
-    package init(of person: PersonName) { self.person = person }
+    package let user: UserName
+    package init(of user: UserName) { self.user = user }
 
-    package var slot: Slot? { self.person.slot }
+    package var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<MountTable> {
-        let table = try view.mounts(of: self.person)
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<MountTable> {
+        let table = try view.mounts(of: self.user)
         var hidden: [DriveItem] = []
         for mount in table.mounts
-        where try view.hasOwnItem(mount.name, of: self.person) { hidden.append(mount.item) }
+        where try view.hasOwnItem(mount.name, of: self.user) { hidden.append(mount.item) }
         return .found(
             MountTable(
                 revision: table.revision, mounts: table.mounts, hidden: hidden,
@@ -59,23 +59,23 @@ package struct MountsQuery: Query {
     }
 }
 
-/// Replaces the mounts of a person.
+/// Replaces the mounts of a user.
 package struct SetMounts: Command {
     package static let rules = CommandRules(
         tag: 89, scope: .dataGroups, proposer: .anyNode)
 
-    package let person: PersonName
-    /// At most `CatalogLimits.mountsPerPerson`.
+    package let user: UserName
+    /// At most `CatalogLimits.mountsPerUser`.
     package let mounts: [Mount]
     /// Of the table that the edge has read.
     package let known: VersionID
     package let formerNames: FormerNames
 
     /// The names that only `table` has become former names.
-    package init(_ mounts: [Mount], of person: PersonName, replacing table: MountTable) {
+    package init(_ mounts: [Mount], of user: UserName, replacing table: MountTable) {
         let kept = Set(mounts.map(\.name.key))
         self.mounts = mounts
-        self.person = person
+        self.user = user
         self.known = table.revision
         self.formerNames = table.formerNames.adding(
             table.mounts.map(\.name).filter { !kept.contains($0.key) })
@@ -87,18 +87,18 @@ package struct SetMounts: Command {
         case mountsChanged = 101
     }
 
-    package var slot: Slot? { self.person.slot }
+    package var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        guard try entry.view.mounts(of: self.person).revision == self.known else {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard try entry.view.mounts(of: self.user).revision == self.known else {
             return .mountsChanged
         }
         for mount in self.mounts
-        where try entry.view.hasOwnItem(mount.name, of: self.person) { return .mountsChanged }
+        where try entry.view.hasOwnItem(mount.name, of: self.user) { return .mountsChanged }
         let table = MountTable(
             revision: entry.version, mounts: self.mounts, formerNames: self.formerNames)
         try entry.slotRows.set(
-            MountRows.self, CatalogKeys.mounts(of: self.person), to: table.encoded)
+            MountRows.self, CatalogKeys.mounts(of: self.user), to: table.encoded)
         return .mountsSet
     }
 }
@@ -109,7 +109,7 @@ extension Mount: WireMessage {
         writer.write(self.name)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let item = try DriveItem(from: &reader)
         self.init(item, named: try ItemName(from: &reader))
     }
@@ -127,9 +127,9 @@ extension MountTable: WireMessage {
         if !self.formerNames.isEmpty { writer.write(self.formerNames) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithFormerNames)
-        let limit = CatalogLimits.mountsPerPerson
+        let limit = CatalogLimits.mountsPerUser
         let revision = VersionID(rawValue: try reader.read())
         let mounts: [Mount] = try reader.readMessages(field: "mounts", limit: limit)
         self.init(
@@ -141,24 +141,24 @@ extension MountTable: WireMessage {
 }
 
 extension MountsQuery: WireMessage {
-    package func encode(into writer: inout ByteWriter) { writer.write(self.person) }
+    package func encode(into writer: inout ByteWriter) { writer.write(self.user) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.init(of: try PersonName(from: &reader))
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(of: try UserName(from: &reader))
     }
 }
 
 extension SetMounts: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.person)
+        writer.write(self.user)
         writer.writeMessages(self.mounts)
         writer.write(self.known.rawValue)
         if !self.formerNames.isEmpty { writer.write(self.formerNames) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
-        self.person = try PersonName(from: &reader)
-        self.mounts = try reader.readMessages(field: "mounts", limit: CatalogLimits.mountsPerPerson)
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.user = try UserName(from: &reader)
+        self.mounts = try reader.readMessages(field: "mounts", limit: CatalogLimits.mountsPerUser)
         self.known = VersionID(rawValue: try reader.read())
         self.formerNames = reader.remaining > 0 ? try FormerNames(from: &reader) : FormerNames()
     }

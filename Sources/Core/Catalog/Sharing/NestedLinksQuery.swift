@@ -20,7 +20,7 @@ package struct NestedLinksQuery: Query {
 
     package var slot: Slot? { self.item.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<NestedLinks> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<NestedLinks> {
         let drive = view.drive(self.item.drive)
         guard let owner = try drive.owner() else { return .noSuchBucket }
         let found = try drive.find(ItemPath(from: self.item.number))
@@ -53,7 +53,7 @@ extension DriveView {
     /// For a folder, all pages together examine every link of the drive.
     func links(
         below top: Item, from start: [UInt8]
-    ) throws(StoreFault) -> (links: [DriveLink], next: [UInt8]) {
+    ) throws(StoreError) -> (links: [DriveLink], next: [UInt8]) {
         let all = CatalogKeys.links(in: self.name)
         let prefix =
             top.isFolder ? all : CatalogKeys.links(to: DriveItem(top.number, in: self.name))
@@ -64,15 +64,15 @@ extension DriveView {
         while let row = try cursor.next() {
             guard rowsLeft > 0 else { return (links, Array(row.key.dropFirst(all.count))) }
             let link = try self.view.link(indexedAs: row.key, in: self.name)
-            var (lineage, number) = ([ItemNumber](), link.item.number)
-            while isBelow[number] == nil, lineage.count <= CatalogLimits.itemDepth {
-                lineage.append(number)
+            var (ancestors, number) = ([ItemNumber](), link.item.number)
+            while isBelow[number] == nil, ancestors.count <= CatalogLimits.itemDepth {
+                ancestors.append(number)
                 number = try self.item(number)?.folder ?? .none
             }
             let isMatch = isBelow[number] ?? false
-            for step in lineage { isBelow[step] = isMatch }
+            for step in ancestors { isBelow[step] = isMatch }
             if isMatch { links.append(link) }
-            rowsLeft -= 2 + 2 * lineage.count
+            rowsLeft -= 2 + 2 * ancestors.count
         }
         return (links, [])
     }
@@ -80,7 +80,7 @@ extension DriveView {
 
 extension ByteReader {
     /// Reads the start of a page of nested links: an item's number and a link's token.
-    mutating func readLinkPageStart() throws(FormatFault) -> [UInt8] {
+    mutating func readLinkPageStart() throws(FormatError) -> [UInt8] {
         Array(try self.readBytes(field: "start", limit: 8 + SessionToken.bytes))
     }
 }
@@ -92,7 +92,7 @@ extension NestedLinksQuery: WireMessage {
         writer.writeBytes(self.start)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let item = try DriveItem(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(below: item, for: subject, start: try reader.readLinkPageStart())
@@ -106,7 +106,7 @@ extension NestedLinks: WireMessage {
         writer.writeBytes(self.next)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.count = try reader.read()
         self.links = try reader.readMessages(field: "links", limit: CatalogLimits.listPage)
         self.next = try reader.readLinkPageStart()

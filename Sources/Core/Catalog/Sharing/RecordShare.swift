@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Records with a person that an item is shared with them, or no longer is. The drive's group has decided it.
+/// Records with a user that an item is shared with them, or no longer is. The drive's group has decided it.
 package struct RecordShare: Command {
     package static let rules = CommandRules(
         tag: 73, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
@@ -12,14 +12,14 @@ package struct RecordShare: Command {
 
     package enum Outcome: UInt8, CommandOutcome {
         case shareRecorded = 58
-        case noSuchPerson = 51
+        case noSuchUser = 51
     }
 
     package var slot: Slot? { self.notice.recipient.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let notice = self.notice
-        guard try entry.view.people.has(notice.recipient) else { return .noSuchPerson }
+        guard try entry.view.users.has(notice.recipient) else { return .noSuchUser }
         let key = CatalogKeys.share(of: notice.item, with: notice.recipient)
         let before = try entry.view.row(CatalogFamilies.rows, key, as: Share.self)
         guard before.map({ $0.notice.change < notice.change }) ?? (notice.role != nil) else {
@@ -34,18 +34,18 @@ package struct RecordShare: Command {
     }
 }
 
-/// Hides an item that is shared with a person from their list, or shows it again. The right stays.
+/// Hides an item that is shared with a user from their list, or shows it again. The right stays.
 package struct HideShare: Command {
     package static let rules = CommandRules(
         tag: 74, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
 
     package let item: DriveItem
-    package let person: PersonName
+    package let user: UserName
     package let isHidden: Bool
 
-    package init(_ item: DriveItem, of person: PersonName, isHidden: Bool) {
+    package init(_ item: DriveItem, of user: UserName, isHidden: Bool) {
         self.item = item
-        self.person = person
+        self.user = user
         self.isHidden = isHidden
     }
 
@@ -54,10 +54,10 @@ package struct HideShare: Command {
         case noSuchShare = 59
     }
 
-    package var slot: Slot? { self.person.slot }
+    package var slot: Slot? { self.user.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
-        let key = CatalogKeys.share(of: self.item, with: self.person)
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = CatalogKeys.share(of: self.item, with: self.user)
         guard var share = try entry.view.row(CatalogFamilies.rows, key, as: Share.self) else {
             return .noSuchShare
         }
@@ -70,7 +70,7 @@ package struct HideShare: Command {
 extension RecordShare: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.notice) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ShareNotice(from: &reader))
     }
 }
@@ -78,13 +78,13 @@ extension RecordShare: WireMessage {
 extension HideShare: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.item)
-        writer.write(self.person)
+        writer.write(self.user)
         writer.write(self.isHidden)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let item = try DriveItem(from: &reader)
         self.init(
-            item, of: try PersonName(from: &reader), isHidden: try reader.readBool())
+            item, of: try UserName(from: &reader), isHidden: try reader.readBool())
     }
 }

@@ -32,7 +32,7 @@ package struct RevokeNestedLinks: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             switch try reader.read(UInt8.self) {
             case 222: self = .nestedLinksRevoked(next: try reader.readLinkPageStart())
             case 92: self = .forbidden
@@ -43,10 +43,10 @@ package struct RevokeNestedLinks: Command {
 
     package var slot: Slot? { self.item.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let drive = self.item.drive
         guard let tree = try entry.tree(of: drive), let item = try tree.view.item(self.item.number),
-            case .deleted(_, let deleter) = item.state, deleter == self.subject.person
+            case .deleted(_, let deleter) = item.state, deleter == self.subject.user
         else { return .forbidden }
         let (links, next) = try tree.view.links(below: item, from: self.start)
         for link in links {
@@ -69,7 +69,7 @@ extension RevokeNestedLinks: WireMessage {
         writer.writeBytes(self.start)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let item = try DriveItem(from: &reader)
         let subject = try Subject(from: &reader)
         self.init(below: item, by: subject, start: try reader.readLinkPageStart())

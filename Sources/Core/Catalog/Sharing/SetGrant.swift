@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Gives a person a role on an item of a drive, or takes it away. The person's own group learns of it by a
+/// Gives a user a role on an item of a drive, or takes it away. The user's own group learns of it by a
 /// `ShareNotice`.
 package struct SetGrant: DriveCommand {
     package static let rules = CommandRules(
@@ -12,12 +12,12 @@ package struct SetGrant: DriveCommand {
     /// Who shares the item.
     package let subject: Subject
     package let path: ItemPath
-    package let recipient: PersonName
+    package let recipient: UserName
     /// Nil takes every role on the item away. The recipient keeps those on folders above it.
     package let role: DriveRole?
 
     package init(
-        _ role: DriveRole?, to recipient: PersonName, on path: ItemPath, in drive: BucketName,
+        _ role: DriveRole?, to recipient: UserName, on path: ItemPath, in drive: BucketName,
         by subject: some SubjectConvertible
     ) {
         self.drive = drive
@@ -31,11 +31,11 @@ package struct SetGrant: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive) else { return .driveRefused(.noSuchDrive) }
         let found = try tree.view.find(self.path)
         // Everybody may give up what was shared with them.
-        let isOwn = self.role == nil && self.recipient == self.subject.person
+        let isOwn = self.role == nil && self.recipient == self.subject.user
         let refusal: DriveRefusal? =
             isOwn
             ? try tree.rights(of: self.subject, to: found.items) == nil ? .noSuchItem : nil
@@ -57,18 +57,18 @@ package struct SetGrant: DriveCommand {
             }
             let seen = before?.role == .uploader ? nil : before
             let grant = Grant(
-                role: role, grantedBy: self.subject.person, granted: seen?.granted ?? entry.now,
+                role: role, grantedBy: self.subject.user, granted: seen?.granted ?? entry.now,
                 change: seen?.change ?? entry.version)
             entry.put(rows, key, grant.encoded)
         } else {
             entry.delete(rows, key)
         }
-        tree.tell(self.recipient, of: self.role, on: item, by: self.subject.person)
+        tree.tell(self.recipient, of: self.role, on: item, by: self.subject.user)
         return try tree.changed(
             item, in: found.folders, for: self.subject, as: self.role == nil ? .unshared : .shared)
     }
 
-    private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreFault) -> Bool {
+    private func isFull(_ item: ItemNumber, _ entry: OpenEntry) throws(StoreError) -> Bool {
         let cursor = entry.view.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.grants(on: item, in: self.drive)))
         var count = 0
@@ -86,12 +86,12 @@ extension SetGrant: WireMessage {
         writer.writeOptional(self.role) { $0.write($1.rawValue) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.drive = try BucketName(from: &reader)
         self.subject = try Subject(from: &reader)
         self.path = try ItemPath(from: &reader)
-        self.recipient = try PersonName(from: &reader)
-        self.role = try reader.readOptional { (reader) throws(FormatFault) in
+        self.recipient = try UserName(from: &reader)
+        self.role = try reader.readOptional { (reader) throws(FormatError) in
             try DriveRole(from: &reader)
         }
     }

@@ -2,54 +2,54 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// An item that is shared with a person, as the person's group knows it. The drive's group decides what the person
+/// An item that is shared with a user, as the user's group knows it. The drive's group decides what the user
 /// may do.
 package struct Share: Equatable, Sendable {
     /// The latest one.
     package let notice: ShareNotice
     package let recorded: Timestamp
-    /// When the person lost the role. Devices that keep a copy of the item learn from this that they must remove
+    /// When the user lost the role. Devices that keep a copy of the item learn from this that they must remove
     /// it, so the row stays for 90 days.
     package let ended: Timestamp?
-    /// The person doesn't want to see it in their list.
+    /// The user doesn't want to see it in their list.
     package internal(set) var isHidden: Bool
 }
 
-/// What is shared with people.
+/// What is shared with users.
 enum ShareRows: SlotRowKind {
     static let section: UInt8 = 26
     static let firstByte: CatalogKeys.Kind? = .share
     static let leavesTraces = true
 
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
-        try Share(decoding: value).ended.map { $0 + CatalogLimits.departureLifetime }
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try Share(decoding: value).ended.map { $0 + CatalogLimits.itemTombstoneLifetime }
     }
 }
 
-/// Asks for one page of what is shared with a person, or was until lately.
+/// Asks for one page of what is shared with a user, or was until lately.
 package struct SharesQuery: Query {
     package static let rules = QueryRules(tag: 71, answerTag: 71, mayAnswerFromMemory: false)
 
-    package let person: PersonName
+    package let user: UserName
     /// The last item of the page before; nil: the first page.
     package let after: DriveItem?
     /// At most `CatalogLimits.listPage`.
     package let limit: Int
 
     package init(
-        with person: PersonName, after: DriveItem? = nil, limit: Int = CatalogLimits.listPage
+        with user: UserName, after: DriveItem? = nil, limit: Int = CatalogLimits.listPage
     ) {
-        self.person = person
+        self.user = user
         self.after = after
         self.limit = limit
     }
 
-    package var slot: Slot? { self.person.slot }
+    package var slot: Slot? { self.user.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[Share]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[Share]> {
         let cursor = view.scan(
-            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.shares(with: self.person)))
-        if let after { cursor.seek(CatalogKeys.share(of: after, with: self.person) + [0]) }
+            CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.shares(with: self.user)))
+        if let after { cursor.seek(CatalogKeys.share(of: after, with: self.user) + [0]) }
         var shares: [Share] = []
         while shares.count < self.limit, let row = try cursor.next() {
             shares.append(try CatalogView.decode(row.value, of: CatalogFamilies.rows, row.key))
@@ -61,7 +61,7 @@ package struct SharesQuery: Query {
         writer.writeMessages(answer)
     }
 
-    package static func readAnswer(from reader: inout ByteReader) throws(FormatFault) -> [Share] {
+    package static func readAnswer(from reader: inout ByteReader) throws(FormatError) -> [Share] {
         try reader.readMessages(field: "shares", limit: CatalogLimits.listPage)
     }
 }
@@ -77,11 +77,11 @@ extension Share: WireMessage {
         writer.write(self.isHidden)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
             notice: try ShareNotice(from: &reader), recorded: try reader.readTimestamp(),
-            ended: try reader.readOptional { (reader) throws(FormatFault) in
+            ended: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             },
             isHidden: try reader.readBool())
@@ -90,14 +90,14 @@ extension Share: WireMessage {
 
 extension SharesQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.person)
+        writer.write(self.user)
         writer.writeOptionalMessage(self.after)
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            with: try PersonName(from: &reader), after: try reader.readOptionalMessage(),
+            with: try UserName(from: &reader), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.listPage))
     }
 }

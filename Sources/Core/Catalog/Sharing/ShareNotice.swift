@@ -13,19 +13,19 @@ package struct DriveItem: Hashable, Sendable {
     }
 }
 
-/// Tells a person's group that an item is shared with them, or no longer is.
+/// Tells a user's group that an item is shared with them, or no longer is.
 ///
-/// The drive's group decides who has which right. It keeps a notice until the person's group has recorded it, so
-/// that the list of what is shared with a person is complete even if a node fails in between.
+/// The drive's group decides who has which right. It keeps a notice until the user's group has recorded it, so
+/// that the list of what is shared with a user is complete even if a node fails in between.
 package struct ShareNotice: Equatable, Sendable {
     package let item: DriveItem
-    package var recipient: PersonName
-    /// Nil: the person has lost the role.
+    package var recipient: UserName
+    /// Nil: the user has lost the role.
     package let role: DriveRole?
     /// As the item was called then.
     package let name: String
     package let isFolder: Bool
-    package let sharedBy: PersonName
+    package let sharedBy: UserName
     /// In the drive. Of two notices the later one is right.
     package let change: VersionID
 }
@@ -50,7 +50,7 @@ package struct ConfirmNotice: Command {
 
     package var slot: Slot? { self.notice.item.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let key = CatalogKeys.shareNotice(self.notice)
         // A later one may have taken its place.
         if try entry.view.row(CatalogFamilies.rows, key, as: ShareNotice.self) == self.notice {
@@ -63,7 +63,7 @@ package struct ConfirmNotice: Command {
 extension ConfirmNotice: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.notice) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ShareNotice(from: &reader))
     }
 }
@@ -74,7 +74,7 @@ extension DriveItem: WireMessage {
         writer.write(self.number.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         self.init(ItemNumber(rawValue: try reader.read()), in: drive)
     }
@@ -94,17 +94,17 @@ extension ShareNotice: WireMessage {
         writer.write(self.change.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.item = try DriveItem(from: &reader)
-        self.recipient = try PersonName(from: &reader)
-        self.role = try reader.readOptional { (reader) throws(FormatFault) in
+        self.recipient = try UserName(from: &reader)
+        self.role = try reader.readOptional { (reader) throws(FormatError) in
             try DriveRole(from: &reader)
         }
         self.name = try reader.readString(
             field: "name", limit: CatalogLimits.itemNameBytes.upperBound)
         self.isFolder = try reader.readBool()
-        self.sharedBy = try PersonName(from: &reader)
+        self.sharedBy = try UserName(from: &reader)
         self.change = VersionID(rawValue: try reader.read())
     }
 }

@@ -29,7 +29,7 @@ package struct AdoptSlots: Command {
         case slotsNotImported
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard let taken = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return try self.adoptFirst(known, in: entry) }
@@ -49,7 +49,7 @@ package struct AdoptSlots: Command {
     /// Adopts slots that had no owner before, unless the group has adopted them already.
     private func adoptFirst(
         _ known: [(Slot, SlotOwnership)], in entry: OpenEntry
-    ) throws(StoreFault) -> Outcome {
+    ) throws(StoreError) -> Outcome {
         for (_, ownership) in known {
             guard case .owned(self.epoch, _) = ownership else {
                 return .staleEpoch(ownership.epoch)
@@ -70,7 +70,7 @@ extension AdoptSlots: WireMessage {
         writer.write(self.versionFloor)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let slots = try SlotRange(from: &reader)
         let epoch = Epoch(try reader.read())
         let at = reader.offset
@@ -91,7 +91,7 @@ extension AdoptSlots.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 7: self = .slotsAdopted(Epoch(try reader.read()))
         case 9: self = .staleEpoch(Epoch(try reader.read()))

@@ -26,7 +26,7 @@ package struct ClearImport: Command {
         case staleEpoch(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let imports = try entry.view.slotImports().filter { $0.slots.overlaps(self.slots) }
         if let latest = imports.map(\.epoch).max(), latest > self.epoch {
             return .staleEpoch(latest)
@@ -68,7 +68,7 @@ extension ClearImport: WireMessage {
         writer.write(self.epoch.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
     }
 }
@@ -81,7 +81,7 @@ extension ClearImport.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 12: self = .rowsErased(isDone: try reader.readBool())
         case 9: self = .staleEpoch(Epoch(try reader.read()))

@@ -30,7 +30,7 @@ package struct DropRows: Command {
         case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         var erasure = SlotErasure.beginning
         if let present = try entry.view.slotDrops().first(where: { $0.slots == self.slots }) {
             erasure = present.erasure
@@ -66,7 +66,7 @@ extension DropRows: WireMessage {
         writer.write(self.epoch.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
     }
 }
@@ -80,7 +80,7 @@ extension DropRows.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 12: self = .rowsErased(isDone: try reader.readBool())
         case 9: self = .staleEpoch(Epoch(try reader.read()))

@@ -2,7 +2,7 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Ends rows that have expired: sessions of people, and what was deleted or replaced in drives.
+/// Ends rows that have expired: sessions of users, and what was deleted or replaced in drives.
 ///
 /// All such rows of a group are in one queue, ordered by the time when they expire. The leader
 /// proposes the first rows of the queue. The group checks again that they have expired when it
@@ -19,7 +19,7 @@ package struct EndRows: Command {
         case rowsEnded = 130
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         for row in self.rows where entry.hasSpareRows {
             guard let value = try entry.view.value(of: row), try self.isOver(row, value, entry)
             else { continue }
@@ -30,9 +30,9 @@ package struct EndRows: Command {
 
     private func isOver(
         _ row: SlotRowName, _ value: [UInt8], _ entry: OpenEntry
-    ) throws(StoreFault) -> Bool {
+    ) throws(StoreError) -> Bool {
         guard let slot = row.slot, case .owned = try entry.ownership(of: slot) else { return false }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             guard let end = try row.section.end(of: value) else { return false }
             return end <= entry.now
         } catch {
@@ -44,7 +44,7 @@ package struct EndRows: Command {
 extension EndRows: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.writeMessages(self.rows) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try reader.readMessages(field: "rows", limit: CatalogLimits.endingsPerCommand))
     }
@@ -56,7 +56,7 @@ extension SlotRowName: WireMessage {
         writer.writeBytes(self.key)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let section = SlotSection(rawValue: try reader.read()) else {
             throw .invalid(field: "section of a row", offset: at)
@@ -94,7 +94,7 @@ extension CatalogKeys {
             start: Self.endings, end: Self.key(.ending) { $0.write(time.milliseconds + 1) })
     }
 
-    static func row(ofEnding key: [UInt8]) throws(FormatFault) -> SlotRowName {
+    static func row(ofEnding key: [UInt8]) throws(FormatError) -> SlotRowName {
         var reader = KeyReader(key)
         _ = try reader.read(UInt8.self)
         _ = try reader.read(Int64.self)
@@ -108,7 +108,7 @@ extension CatalogKeys {
 extension EndRows {
     /// The command for the first rows in the group's queue that have expired. Nil if there are
     /// none.
-    package static func due(at time: Timestamp, in view: CatalogView) throws(StoreFault) -> EndRows?
+    package static func due(at time: Timestamp, in view: CatalogView) throws(StoreError) -> EndRows?
     {
         let rows = try view.endings(by: time) { !$0.isEndedByDuty }
         return rows.isEmpty ? nil : EndRows(rows)

@@ -51,7 +51,7 @@ package struct ImportRows: Command {
     /// have no owner.
     package var grows: Bool { !self.isBehindRelease }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var taken = try entry.view.slotImports().first(where: { $0.slots == self.slots })
         else { return .slotsNotImported }
         guard taken.epoch == self.epoch else { return .staleEpoch(taken.epoch) }
@@ -61,7 +61,7 @@ package struct ImportRows: Command {
         // All rows are read before any is written, so that the piece is imported completely or not
         // at all.
         var traces: [SlotRowTraces?] = []
-        do throws(FormatFault) {
+        do throws(FormatError) {
             for row in self.rows {
                 guard row.name.isOf(self.slots) else { return .malformed }
                 guard let value = row.value else {
@@ -109,7 +109,7 @@ extension ImportRows: WireMessage {
         writer.writeMessages(self.rows)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()),
             piece: try reader.read(), isBehindRelease: try reader.readBool(),
@@ -124,13 +124,13 @@ extension ImportedRow: WireMessage {
         writer.writeOptional(self.value) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let section = SlotSection(rawValue: try reader.read()) else {
             throw .invalid(field: "section of a row", offset: at)
         }
         let key = try reader.readBytes(field: "key of a row", limit: CatalogLimits.rowKeyBytes)
-        let value = try reader.readOptional { (reader) throws(FormatFault) in
+        let value = try reader.readOptional { (reader) throws(FormatError) in
             Array(
                 try reader.readBytes(field: "value of a row", limit: CatalogLimits.rowValueBytes))
         }
@@ -149,7 +149,7 @@ extension ImportRows.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 13: self = .rowsImported(pieces: try reader.read())
         case 9: self = .staleEpoch(Epoch(try reader.read()))

@@ -25,7 +25,7 @@ package struct ReleaseSlots: Command {
         case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard known.count == self.slots.count else { return .slotNotOwned(Epoch(0)) }
         var floor: UInt64 = 0
@@ -62,7 +62,7 @@ extension ReleaseSlots: WireMessage {
         writer.write(self.epoch.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
     }
 }
@@ -80,7 +80,7 @@ extension ReleaseSlots.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 8: self = .slotsReleased(Epoch(try reader.read()), versionFloor: try reader.read())
         case 9: self = .staleEpoch(Epoch(try reader.read()))

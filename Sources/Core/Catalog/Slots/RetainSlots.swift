@@ -26,7 +26,7 @@ package struct RetainSlots: Command {
         case slotNotOwned(Epoch)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let known = try entry.view.ownerships(of: self.slots)
         guard known.count == self.slots.count else { return .slotNotOwned(Epoch(0)) }
         for (_, ownership) in known {
@@ -52,7 +52,7 @@ extension RetainSlots: WireMessage {
         writer.write(self.epoch.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(slots: try SlotRange(from: &reader), epoch: Epoch(try reader.read()))
     }
 }
@@ -66,7 +66,7 @@ extension RetainSlots.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 11: self = .slotsRetained(Epoch(try reader.read()))
         case 9: self = .staleEpoch(Epoch(try reader.read()))

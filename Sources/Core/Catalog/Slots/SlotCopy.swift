@@ -18,7 +18,7 @@ package struct SlotCopy: Sendable {
     private var touched: Set<SlotRowName> = []
 
     /// The most rows that may wait to be read again. They take some 16 MB.
-    package static let mostTouched = 65_536
+    package static let maxTouched = 65_536
 
     package init(of slots: SlotRange) {
         self.slots = slots
@@ -31,7 +31,7 @@ package struct SlotCopy: Sendable {
     package var isFinished: Bool { self.place == nil && self.touched.isEmpty }
     /// Whether too many rows wait to be read again. The copy can't keep up with the writes, and
     /// must begin again.
-    package var isOverrun: Bool { self.touched.count > Self.mostTouched }
+    package var isOverrun: Bool { self.touched.count > Self.maxTouched }
 
     /// Reads the next piece. Blocking.
     ///
@@ -40,7 +40,7 @@ package struct SlotCopy: Sendable {
     ///   - limit: the piece ends with the row that reaches this number of bytes.
     package mutating func piece(
         over reader: any OrderedReader, written: [SlotRowName], limitBytes limit: Int
-    ) throws(StoreFault) -> [ImportedRow] {
+    ) throws(StoreError) -> [ImportedRow] {
         for row in written where self.isBehind(row) { self.touched.insert(row) }
         var rows: [ImportedRow] = []
         var sizeBytes = 0

@@ -46,7 +46,7 @@ extension SlotImport: WireMessage {
         }
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.slots = try SlotRange(from: &reader)
         self.epoch = Epoch(try reader.read())
@@ -65,13 +65,13 @@ extension SlotErasure: WireMessage {
         writer.writeOptional(self.next) { $0.writeBytes($1) }
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let section = SlotSection(rawValue: try reader.read()) else {
             throw .invalid(field: "section of rows", offset: at)
         }
         self.section = section
-        self.next = try reader.readOptional { (reader) throws(FormatFault) in
+        self.next = try reader.readOptional { (reader) throws(FormatError) in
             Array(try reader.readBytes(field: "key of a row", limit: CatalogLimits.rowKeyBytes))
         }
     }
@@ -84,7 +84,7 @@ extension SlotDrop: WireMessage {
         writer.write(self.erasure)
     }
 
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.slots = try SlotRange(from: &reader)
         self.erasure = try SlotErasure(from: &reader)

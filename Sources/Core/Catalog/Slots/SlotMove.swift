@@ -78,7 +78,7 @@ extension SlotMove: WireMessage {
         writer.write(self.stage.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let id = Epoch(try reader.read())
         let slots = try SlotRange(from: &reader)
         let source = GroupID(try reader.read(UInt32.self))

@@ -15,7 +15,7 @@ package struct SlotQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<SlotOwnership> {
+    ) throws(StoreError) -> QueryResult<SlotOwnership> {
         try view.ownership(of: self.asked).map { .found($0) } ?? .absent
     }
 }
@@ -25,7 +25,7 @@ extension SlotQuery: WireMessage {
         writer.write(self.asked.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(of: try Slot(rawValue: reader.read()))
     }
 }

@@ -25,11 +25,11 @@ protocol SlotRowKind: Sendable {
     /// - Throws: if the value can't be read, or belongs to another key.
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces
+    ) throws(FormatError) -> SlotRowTraces
 
     /// The log time when the row expires. Nil if it never does. Rows that expire are in the group's
     /// queue for `EndRows`, so their kind must leave traces.
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp?
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp?
 
     /// Whether the end of a row needs work of the leader, which then queues the row again. `EndRows` leaves such
     /// rows alone.
@@ -39,25 +39,25 @@ protocol SlotRowKind: Sendable {
     /// deleted, or expires later, or stays in the queue until all work is done.
     static func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault)
+    ) throws(StoreError)
 }
 
 extension SlotRowKind {
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? { nil }
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? { nil }
     static var isEndedByDuty: Bool { false }
 
     static func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault) { try entry.slotRows.set(Self.self, key, to: nil) }
+    ) throws(StoreError) { try entry.slotRows.set(Self.self, key, to: nil) }
 
     static var family: Family { CatalogFamilies.rows }
     static var leavesTraces: Bool { false }
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces { SlotRowTraces() }
+    ) throws(FormatError) -> SlotRowTraces { SlotRowTraces() }
 
-    static func check(_ key: [UInt8], is expected: [UInt8]) throws(FormatFault) {
+    static func check(_ key: [UInt8], is expected: [UInt8]) throws(FormatError) {
         guard key == expected else { throw .invalid(field: "key of a row", offset: 0) }
     }
 }

@@ -15,7 +15,7 @@ struct SlotRows {
     /// Each section without traces is erased as one range. The rows of other sections are erased
     /// one by one, with their traces. Each command begins where the last one ended, so it doesn't
     /// scan deleted rows.
-    func erase(_ slots: SlotRange, from place: SlotErasure) throws(StoreFault) -> SlotErasure? {
+    func erase(_ slots: SlotRange, from place: SlotErasure) throws(StoreError) -> SlotErasure? {
         var place = place
         var budget = CatalogLimits.rowsErasedPerCommand
         while true {
@@ -41,13 +41,13 @@ struct SlotRows {
         }
     }
 
-    private func eraseTraces(of row: SlotRowName) throws(StoreFault) {
+    private func eraseTraces(of row: SlotRowName) throws(StoreError) {
         guard row.section.leavesTraces else { return }
         guard let value = try self.entry.view.value(of: row) else { return }
         try self.eraseTraces(of: row, value)
     }
 
-    private func eraseTraces(of row: SlotRowName, _ value: [UInt8]) throws(StoreFault) {
+    private func eraseTraces(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) {
         let traces = try self.traces(of: row, value)
         for key in traces.index { self.entry.delete(CatalogFamilies.rows, key) }
         if let secret = traces.secret { try self.entry.secrets.count(secret, isAdded: false) }
@@ -59,8 +59,8 @@ struct SlotRows {
         if row.section == SlotSection(of: BucketRows.self) { self.entry.forgetCachedBuckets() }
     }
 
-    private func traces(of row: SlotRowName, _ value: [UInt8]) throws(StoreFault) -> SlotRowTraces {
-        do throws(FormatFault) { return try row.section.traces(of: row.key, value) } catch {
+    private func traces(of row: SlotRowName, _ value: [UInt8]) throws(StoreError) -> SlotRowTraces {
+        do throws(FormatError) { return try row.section.traces(of: row.key, value) } catch {
             throw .corrupt("row \(Hex.encode(row.key)) cannot be read: \(error)")
         }
     }
@@ -70,7 +70,7 @@ struct SlotRows {
     /// Writes a row of a slot that the group owns, together with its traces. Nil deletes the row.
     func set(
         _ kind: any SlotRowKind.Type, _ key: [UInt8], to value: [UInt8]?
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
         let traces: SlotRowTraces?
         if let value { traces = try self.traces(ofNew: row, value) } else { traces = nil }
@@ -80,15 +80,15 @@ struct SlotRows {
     /// Writes a row whose key no row has had before, so that nothing must be read.
     func add(
         _ kind: any SlotRowKind.Type, _ key: [UInt8], _ value: [UInt8]
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         let row = SlotRowName(section: SlotSection(of: kind), key: key)
         try self.write(row, value, try self.traces(ofNew: row, value))
     }
 
     private func traces(
         ofNew row: SlotRowName, _ value: [UInt8]
-    ) throws(StoreFault) -> SlotRowTraces {
-        do throws(FormatFault) { return try row.section.traces(of: row.key, value) } catch {
+    ) throws(StoreError) -> SlotRowTraces {
+        do throws(FormatError) { return try row.section.traces(of: row.key, value) } catch {
             throw self.entry.abort(with: .refused(.invalidRow))
         }
     }
@@ -98,7 +98,7 @@ struct SlotRows {
     /// Replaces a row by the one that another group sent. Nil deletes the row.
     func replace(
         _ row: ImportedRow, _ traces: SlotRowTraces?
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         try self.eraseTraces(of: row.name)
         guard let value = row.value, let traces else {
             self.entry.delete(row.name.section.family, row.name.key)
@@ -109,7 +109,7 @@ struct SlotRows {
 
     private func write(
         _ row: SlotRowName, _ value: [UInt8], _ traces: SlotRowTraces
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         self.entry.put(row.section.family, row.key, value)
         for key in traces.index { self.entry.put(CatalogFamilies.rows, key, []) }
         if let secret = traces.secret { try self.entry.secrets.count(secret, isAdded: true) }
@@ -122,7 +122,7 @@ struct SlotRows {
     /// asks again for the copies that the old group had asked for.
     private func translated(
         _ value: [UInt8], of row: SlotRowName
-    ) throws(StoreFault) -> [UInt8] {
+    ) throws(StoreError) -> [UInt8] {
         guard row.section == SlotSection(of: ChunkRows.self) else { return value }
         var chunk: ChunkRow = try CatalogView.decode(value, of: row.section.family, row.key)
         chunk.corrected = self.entry.position.index
@@ -131,7 +131,7 @@ struct SlotRows {
     }
 
     /// Whether the group can count secrets under all these keys.
-    func canCount(_ secrets: [[UInt8]]) throws(StoreFault) -> Bool {
+    func canCount(_ secrets: [[UInt8]]) throws(StoreError) -> Bool {
         guard !secrets.isEmpty else { return true }
         var keys = Set(try self.entry.view.masterKeys().secrets.map(\.key))
         for secret in secrets {

@@ -13,7 +13,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         UploadProgressRows.self,
         UploadListingRows.self,
         CompletedUploadRows.self,
-        DoomedManifestRows.self,
+        UnreferencedManifestRows.self,
         FingerprintRows.self,
         HeadRows.self,
         ManifestRows.self,
@@ -24,22 +24,22 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
         DriveRows.self,
         ItemRows.self,
         ItemPlaceRows.self,
-        DepartureRows.self,
+        TombstoneRows.self,
         FileVersionRows.self,
-        PersonRows.self,
-        PersonSessionRows.self,
+        UserRows.self,
+        UserSessionRows.self,
         GrantRows.self,
         ShareNoticeRows.self,
         ShareRows.self,
         DriveLinkRows.self,
         VersionExpiryRows.self,
         AuditRows.self,
-        SecondFactorRows.self,
+        TwoFactorRows.self,
         TeamRows.self,
         FileUploadRows.self,
         DriveJobRows.self,
         MountRows.self,
-        PictureRows.self,
+        ThumbnailRows.self,
         BucketUsageRows.self,
         BucketChargeRows.self,
     ]
@@ -85,7 +85,7 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
     }
 
     /// The traces of a row, including its place in the queue of rows that expire.
-    func traces(of key: [UInt8], _ value: [UInt8]) throws(FormatFault) -> SlotRowTraces {
+    func traces(of key: [UInt8], _ value: [UInt8]) throws(FormatError) -> SlotRowTraces {
         var traces = try self.kind.traces(of: key, value)
         if let end = try self.kind.end(of: value) {
             traces.index.append(CatalogKeys.ending(SlotRowName(section: self, key: key), at: end))
@@ -94,14 +94,14 @@ package struct SlotSection: RawRepresentable, Hashable, Comparable, CaseIterable
     }
 
     /// See `SlotRowKind.end`.
-    func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? { try self.kind.end(of: value) }
+    func end(of value: [UInt8]) throws(FormatError) -> Timestamp? { try self.kind.end(of: value) }
 
     var isEndedByDuty: Bool { self.kind.isEndedByDuty }
 
     /// See `SlotRowKind.finish`.
     func finish(
         _ key: [UInt8], _ value: [UInt8], in entry: OpenEntry
-    ) throws(StoreFault) { try self.kind.finish(key, value, in: entry) }
+    ) throws(StoreError) { try self.kind.finish(key, value, in: entry) }
 }
 
 /// A row of a slot, without its value.

@@ -44,7 +44,7 @@ extension SlotTally: WireMessage {
         writer.write(self.sum)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let at = reader.offset
         self.count = try reader.read()

@@ -9,7 +9,7 @@ struct Slots {
 
     /// Makes the group the owner of slots. Its new versions in them are greater than `floor`, and
     /// than the versions that it made there before.
-    func own(_ slots: SlotRange, in epoch: Epoch, above floor: UInt64) throws(StoreFault) {
+    func own(_ slots: SlotRange, in epoch: Epoch, above floor: UInt64) throws(StoreError) {
         let index = self.entry.position.index.rawValue
         let floorBase = floor >= index ? floor - index + 1 : 0
         var tally = try self.entry.view.ownedSlots()

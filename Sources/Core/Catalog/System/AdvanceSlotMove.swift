@@ -33,7 +33,7 @@ package struct AdvanceSlotMove: Command {
         case noSuchSlotMove
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var table = try entry.view.groupTable(),
             let place = table.moves.firstIndex(where: { $0.id == self.id })
         else { return .noSuchSlotMove }
@@ -72,7 +72,7 @@ extension AdvanceSlotMove: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let id = Epoch(try reader.read())
         let at = reader.offset
         let step: Step =
@@ -95,7 +95,7 @@ extension AdvanceSlotMove.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 80:
             self = .slotMoves(

@@ -18,13 +18,13 @@ package struct AllocateIncarnation: Command {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             guard try reader.read(UInt8.self) == 69 else { throw reader.unknownOutcome }
             self = .incarnation(try reader.read())
         }
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let incarnation = try entry.view.greatestIncarnation() + 1
         entry.put(CatalogFamilies.rows, CatalogKeys.incarnation, Counter(incarnation).row)
         return .incarnation(incarnation)
@@ -33,5 +33,5 @@ package struct AllocateIncarnation: Command {
 
 extension AllocateIncarnation: WireMessage {
     package func encode(into writer: inout ByteWriter) {}
-    package init(from reader: inout ByteReader) throws(FormatFault) {}
+    package init(from reader: inout ByteReader) throws(FormatError) {}
 }

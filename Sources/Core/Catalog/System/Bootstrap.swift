@@ -33,7 +33,7 @@ package struct Bootstrap: Command {
         case bootstrappedBefore(ClusterID)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let rows = CatalogFamilies.rows
         if let present = try entry.view.cluster() { return .bootstrappedBefore(present.id) }
         let cluster = Cluster(
@@ -65,7 +65,7 @@ extension Bootstrap: WireMessage {
         writer.write(self.groupTable)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             cluster: try ClusterID(from: &reader), firstAccessKey: try AccessKey(from: &reader),
             linkKey: try LinkKey(from: &reader),
@@ -75,7 +75,7 @@ extension Bootstrap: WireMessage {
 }
 
 extension ClusterID {
-    init(from reader: inout ByteReader) throws(FormatFault) {
+    init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let cluster = Self(bytes: Array(try reader.readRaw(16))) else {
             throw .invalid(field: "cluster", offset: at)
@@ -92,7 +92,7 @@ extension Bootstrap.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 64: self = .bootstrapped
         case 65: self = .bootstrappedBefore(try ClusterID(from: &reader))

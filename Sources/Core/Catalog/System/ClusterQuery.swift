@@ -11,7 +11,7 @@ package struct ClusterQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<Cluster> {
+    ) throws(StoreError) -> QueryResult<Cluster> {
         try view.cluster().map { .found($0) } ?? .absent
     }
 
@@ -24,7 +24,7 @@ extension ClusterQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

@@ -48,7 +48,7 @@ extension TableVersions: WireMessage {
         writer.write(self.nodes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             layout: LayoutVersion(try reader.read()), groupTable: try reader.read(),
             nodes: try reader.read())
@@ -65,7 +65,7 @@ extension ClusterTables: WireMessage {
         writer.writeOptionalMessage(self.nodes)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         self.init(
             layout: try reader.readOptionalMessage(),
@@ -80,7 +80,7 @@ extension ClusterTables.Nodes: WireMessage {
         writer.writeMessages(self.records)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             version: try reader.read(),
             records: try reader.readMessages(field: "nodes", limit: CatalogLimits.nodes))

@@ -14,7 +14,7 @@ package struct FinishBootstrap: Command {
         case bootstrapFinished = 66
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         if let present = try entry.view.cluster(), let key = present.firstAccessKey {
             try entry.secrets.count(key.wrappedSecret, isAdded: false)
             let cluster = Cluster(id: present.id, created: present.created, firstAccessKey: nil)
@@ -26,5 +26,5 @@ package struct FinishBootstrap: Command {
 
 extension FinishBootstrap: WireMessage {
     package func encode(into writer: inout ByteWriter) {}
-    package init(from reader: inout ByteReader) throws(FormatFault) {}
+    package init(from reader: inout ByteReader) throws(FormatError) {}
 }

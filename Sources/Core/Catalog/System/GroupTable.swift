@@ -142,7 +142,7 @@ extension GroupTable: WireMessage {
         writer.writeMessages(self.moves)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let version = try reader.read(UInt64.self)
         let at = reader.offset
@@ -166,12 +166,12 @@ extension GroupDescriptor: WireMessage {
         writer.writeOptional(self.preferredLeader) { $0.write($1.rawValue) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let id = GroupID(try reader.read(UInt32.self))
         let voters = try reader.readArray(
             field: "voters", limit: CatalogLimits.votersPerGroup
-        ) { (reader) throws(FormatFault) in NodeID(try reader.read(UInt32.self)) }
-        let leader = try reader.readOptional { (reader) throws(FormatFault) in
+        ) { (reader) throws(FormatError) in NodeID(try reader.read(UInt32.self)) }
+        let leader = try reader.readOptional { (reader) throws(FormatError) in
             NodeID(try reader.read(UInt32.self))
         }
         self.init(id: id, voters: voters, preferredLeader: leader)
@@ -184,7 +184,7 @@ extension SlotRange: WireMessage {
         writer.write(self.last.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let first = Slot(rawValue: try reader.read())
         let last = Slot(rawValue: try reader.read())
@@ -199,7 +199,7 @@ extension SlotAssignment: WireMessage {
         writer.write(self.group.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             slots: try SlotRange(from: &reader), group: GroupID(try reader.read(UInt32.self)))
     }

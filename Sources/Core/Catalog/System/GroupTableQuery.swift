@@ -11,7 +11,7 @@ package struct GroupTableQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<GroupTable> {
+    ) throws(StoreError) -> QueryResult<GroupTable> {
         try view.groupTable().map { .found($0) } ?? .absent
     }
 }
@@ -20,7 +20,7 @@ extension GroupTableQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

@@ -11,7 +11,7 @@ package struct IncarnationQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<UInt64> {
+    ) throws(StoreError) -> QueryResult<UInt64> {
         .found(try view.greatestIncarnation())
     }
 
@@ -21,7 +21,7 @@ package struct IncarnationQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> UInt64 {
+    ) throws(FormatError) -> UInt64 {
         try reader.read()
     }
 }
@@ -30,7 +30,7 @@ extension IncarnationQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

@@ -26,7 +26,7 @@ package struct MoveSlots: Command {
         case limitReached
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard var table = try entry.view.groupTable(), self.to != .system,
             table.descriptor(of: self.to) != nil
         else { return .noSuchGroup }
@@ -67,7 +67,7 @@ extension MoveSlots: WireMessage {
         writer.write(self.to.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             slots: try SlotRange(from: &reader), to: GroupID(try reader.read(UInt32.self)))
     }
@@ -83,7 +83,7 @@ extension MoveSlots.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 80:
             self = .slotMoves(

@@ -47,7 +47,7 @@ extension NodeRecord: WireMessage {
         writer.write(self.roles.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(Self.formatVersion)
         let descriptor = try NodeDescriptor(from: &reader)
         let address = try reader.readString(field: "address", limit: CatalogLimits.addressBytes)

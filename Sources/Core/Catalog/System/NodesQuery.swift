@@ -11,7 +11,7 @@ package struct NodesQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[NodeRecord]> {
+    ) throws(StoreError) -> QueryResult<[NodeRecord]> {
         .found(try view.nodes())
     }
 
@@ -21,7 +21,7 @@ package struct NodesQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [NodeRecord] {
+    ) throws(FormatError) -> [NodeRecord] {
         try reader.readMessages(field: "nodes", limit: CatalogLimits.nodes)
     }
 }
@@ -30,7 +30,7 @@ extension NodesQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init()
     }
 }

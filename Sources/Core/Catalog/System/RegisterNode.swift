@@ -20,7 +20,7 @@ package struct RegisterNode: Command {
         case nodeRemoved = 77
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let record = self.record
         if let known = try entry.view.node(record.id) {
             guard record != known else { return .nodeRegistered }
@@ -40,7 +40,7 @@ package struct RegisterNode: Command {
 extension RegisterNode: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.record) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try NodeRecord(from: &reader))
     }
 }

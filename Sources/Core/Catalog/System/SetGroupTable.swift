@@ -22,7 +22,7 @@ package struct SetGroupTable: Command {
         case groupTableChanged(current: UInt64)
     }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let current = try entry.view.groupTable()
         if current == self.table { return .groupTableSet(version: self.table.version) }
         let version = current?.version ?? 0
@@ -45,7 +45,7 @@ extension SetGroupTable: WireMessage {
         writer.write(self.table)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(expected: try reader.read(), table: try GroupTable(from: &reader))
     }
 }
@@ -58,7 +58,7 @@ extension SetGroupTable.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 72: self = .groupTableSet(version: try reader.read())
         case 73: self = .groupTableChanged(current: try reader.read())

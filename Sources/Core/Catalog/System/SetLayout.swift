@@ -18,7 +18,7 @@ package struct SetLayout: Command {
 
     package typealias Outcome = LayoutOutcome
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let current = try entry.view.layout()
         if current == self.layout { return .layoutSet(self.layout.version) }
         let version = current?.version ?? .none
@@ -36,7 +36,7 @@ extension SetLayout: WireMessage {
         writer.write(self.layout)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             expected: LayoutVersion(try reader.read()), layout: try Layout(from: &reader))
     }
@@ -58,7 +58,7 @@ extension LayoutOutcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 70: self = .layoutSet(LayoutVersion(try reader.read()))
         case 71: self = .layoutChanged(current: LayoutVersion(try reader.read()))

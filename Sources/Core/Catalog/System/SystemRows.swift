@@ -7,7 +7,7 @@ struct SystemRows {
     let entry: OpenEntry
 
     /// Counts a change of the nodes' records, so that nodes know when to ask for them.
-    func countNodesChange() throws(StoreFault) {
+    func countNodesChange() throws(StoreError) {
         let version = try self.entry.view.nodesVersion() + 1
         self.entry.put(CatalogFamilies.rows, CatalogKeys.nodesVersion, Counter(version).row)
     }

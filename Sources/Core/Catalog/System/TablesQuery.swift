@@ -17,7 +17,7 @@ package struct TablesQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<ClusterTables> {
+    ) throws(StoreError) -> QueryResult<ClusterTables> {
         guard let layout = try view.layout(), let table = try view.groupTable() else {
             return .absent
         }
@@ -37,7 +37,7 @@ extension TablesQuery: WireMessage {
         writer.write(self.known)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(known: try TableVersions(from: &reader))
     }
 }

@@ -14,14 +14,14 @@ package struct CompleteFileUpload: DriveCommand {
     /// The parts as the edge has read them.
     package let parts: PartTable
     package let revision: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let contentHash: [UInt8]?
     package let checksums: [ObjectChecksum]
     /// Another place than the one that was announced, which may be gone.
     package let path: ItemPath?
 
     package init(
-        _ id: UploadID, _ parts: PartTable, revision: UInt64, entityTag: EntityTag,
+        _ id: UploadID, _ parts: PartTable, revision: UInt64, etag: ObjectETag,
         contentHash: [UInt8]?, checksums: [ObjectChecksum] = [], to path: ItemPath? = nil,
         in drive: BucketName,
         by subject: some SubjectConvertible
@@ -31,7 +31,7 @@ package struct CompleteFileUpload: DriveCommand {
         self.id = id
         self.parts = parts
         self.revision = revision
-        self.entityTag = entityTag
+        self.etag = etag
         self.contentHash = contentHash
         self.checksums = checksums
         self.path = path
@@ -41,11 +41,11 @@ package struct CompleteFileUpload: DriveCommand {
 
     package var slot: Slot? { self.drive.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let name = UploadName(bucket: self.drive, id: self.id)
         guard let tree = try entry.tree(of: self.drive),
             let bucket = try entry.anyBucket(self.drive),
-            var upload = try entry.view.fileUpload(name), upload.person == self.subject.person
+            var upload = try entry.view.fileUpload(name), upload.user == self.subject.user
         else { return .driveRefused(.noSuchUpload) }
         if let finish = upload.finished {
             let found = try tree.view.find(ItemPath(from: finish.item))
@@ -75,7 +75,7 @@ package struct CompleteFileUpload: DriveCommand {
             head: ObjectHead(
                 version: entry.version, manifest: self.id.manifest, isInline: false,
                 sealedFor: bucket.version, size: size, modified: entry.now,
-                entityTag: self.entityTag, sha256: nil, checksums: self.checksums,
+                etag: self.etag, sha256: nil, checksums: self.checksums,
                 attributes: upload.plan.attributes),
             details: details)
         let outcome = try tree.store(
@@ -93,7 +93,7 @@ package struct CompleteFileUpload: DriveCommand {
     /// Where the file goes now. Its folder may have been renamed or deleted, and its name taken, since the upload began.
     private func place(
         for upload: FileUpload, in tree: DriveTree
-    ) throws(StoreFault) -> Result<FoundPath, Reason> {
+    ) throws(StoreError) -> Result<FoundPath, Reason> {
         var found = try tree.view.find(self.path ?? ItemPath(from: upload.item))
         if self.path == nil, found.item == nil || !found.isPresent {
             let path = ItemPath(from: upload.folder, upload.laterFolders + [upload.name])
@@ -111,7 +111,7 @@ package struct CompleteFileUpload: DriveCommand {
         else { return .failure(Reason(refusal: .folderGone)) }
         if try tree.isUploader(self.subject, in: found.folders) {
             return .success(
-                try found.item.map { (item) throws(StoreFault) in
+                try found.item.map { (item) throws(StoreError) in
                     try tree.place(beside: found, item.name)
                 } ?? found)
         }
@@ -139,19 +139,19 @@ extension CompleteFileUpload: WireMessage {
         writer.write(self.id.rawValue)
         writer.write(self.parts)
         writer.write(self.revision)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.contentHash) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.writeOptionalMessage(self.path)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.drive = try BucketName(from: &reader)
         self.subject = try Subject(from: &reader)
         self.id = UploadID(rawValue: try reader.read())
         self.parts = try PartTable(from: &reader)
         self.revision = try reader.read()
-        self.entityTag = try EntityTag(from: &reader)
+        self.etag = try ObjectETag(from: &reader)
         self.contentHash = try reader.readSHA256()
         self.checksums = try reader.readMessages(
             field: "checksums", limit: CatalogLimits.checksumsPerObject)

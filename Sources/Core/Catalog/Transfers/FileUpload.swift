@@ -8,7 +8,7 @@ internal import Wire
 /// client, a new session, and a rename of its folder.
 package struct FileUpload: Equatable, Sendable {
     package let id: UploadID
-    package let person: PersonName
+    package let user: UserName
     /// The file that gets the bytes. A new file gets this number when it is complete.
     package let item: ItemNumber
     package let isNewItem: Bool
@@ -65,10 +65,10 @@ package struct FileUpload: Equatable, Sendable {
     package var isComplete: Bool { self.received.count == self.plan.chunkCount }
 
     /// Whether an upload that a client announces is this one.
-    func isSame(as plan: Plan, to name: ItemName, in folder: ItemNumber, by person: PersonName)
+    func isSame(as plan: Plan, to name: ItemName, in folder: ItemNumber, by user: UserName)
         -> Bool
     {
-        self.finished == nil && self.person == person && self.folder == folder
+        self.finished == nil && self.user == user && self.folder == folder
             && self.name == name && self.plan.fingerprint != nil
             && self.plan.fingerprint == plan.fingerprint
             && self.plan.sizeBytes == plan.sizeBytes && self.plan.chunkBytes == plan.chunkBytes
@@ -81,7 +81,7 @@ enum FileUploadRows: SlotRowKind {
     static let leavesTraces = true
 
     /// The sweep of all uploads ends those that nobody goes on with.
-    static func end(of value: [UInt8]) throws(FormatFault) -> Timestamp? {
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
         try FileUpload(decoding: value).finished.map {
             $0.time + CatalogLimits.completedUploadLifetime
         }
@@ -89,20 +89,20 @@ enum FileUploadRows: SlotRowKind {
 }
 
 extension Uploads {
-    func set(_ upload: FileUpload?, _ name: UploadName) throws(StoreFault) {
+    func set(_ upload: FileUpload?, _ name: UploadName) throws(StoreError) {
         try self.entry.slotRows.set(
             FileUploadRows.self, CatalogKeys.fileUpload(name), to: upload?.encoded)
     }
 
     /// Notes that a chunk came, if the upload is that of a file.
-    func received(_ chunk: PartNumber, of name: UploadName) throws(StoreFault) {
+    func received(_ chunk: PartNumber, of name: UploadName) throws(StoreError) {
         guard var upload = try self.entry.view.fileUpload(name), upload.received.insert(chunk)
         else { return }
         try self.set(upload, name)
     }
 
     /// Deletes the row of a file's upload that ends without a file.
-    func endFileUpload(_ name: UploadName) throws(StoreFault) {
+    func endFileUpload(_ name: UploadName) throws(StoreError) {
         guard let upload = try self.entry.view.fileUpload(name), upload.finished == nil else {
             return
         }
@@ -117,7 +117,7 @@ extension FileUpload: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.laterFolders.isEmpty ? 1 : Self.versionWithFolders)
         writer.write(self.id.rawValue)
-        writer.write(self.person)
+        writer.write(self.user)
         writer.write(self.item.rawValue)
         writer.write(self.isNewItem)
         writer.write(self.folder.rawValue)
@@ -132,10 +132,10 @@ extension FileUpload: WireMessage {
         if !self.laterFolders.isEmpty { writer.writeMessages(self.laterFolders) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithFolders)
         self.id = UploadID(rawValue: try reader.read())
-        self.person = try PersonName(from: &reader)
+        self.user = try UserName(from: &reader)
         self.item = ItemNumber(rawValue: try reader.read())
         self.isNewItem = try reader.readBool()
         self.folder = ItemNumber(rawValue: try reader.read())
@@ -143,7 +143,7 @@ extension FileUpload: WireMessage {
         self.plan = try Plan(from: &reader)
         self.opened = try reader.readTimestamp()
         self.received = try PartSet(from: &reader)
-        self.finished = try reader.readOptional { (reader) throws(FormatFault) in
+        self.finished = try reader.readOptional { (reader) throws(FormatError) in
             let item = ItemNumber(rawValue: try reader.read())
             return Finish(item: item, time: try reader.readTimestamp())
         }
@@ -164,7 +164,7 @@ extension FileUpload.Plan: WireMessage {
         writer.writeOptional(self.fingerprint) { $0.writeBytes($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         let size = try reader.read(UInt64.self)
         let chunk = try reader.read(UInt64.self)

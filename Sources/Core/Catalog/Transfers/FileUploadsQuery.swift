@@ -2,26 +2,26 @@ package import OrderedStorage
 package import Primitives
 internal import Wire
 
-/// Asks for the uploads of files that a person has begun in a drive.
+/// Asks for the uploads of files that a user has begun in a drive.
 package struct FileUploadsQuery: Query {
     package static let rules = QueryRules(tag: 76, answerTag: 76, mayAnswerFromMemory: false)
 
     package let drive: BucketName
     /// `nil` asks for everybody's, which only the drive's managers may be shown.
-    package let person: PersonName?
+    package let user: UserName?
 
-    package init(of person: PersonName?, in drive: BucketName) {
+    package init(of user: UserName?, in drive: BucketName) {
         self.drive = drive
-        self.person = person
+        self.user = user
     }
 
     package var slot: Slot? { self.drive.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<[FileUpload]> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<[FileUpload]> {
         guard try view.drive(self.drive).owner() != nil else { return .noSuchBucket }
         return .found(
             try view.fileUploads(in: self.drive) {
-                $0.person == self.person ?? $0.person
+                $0.user == self.user ?? $0.user
             })
     }
 
@@ -31,7 +31,7 @@ package struct FileUploadsQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [FileUpload] {
+    ) throws(FormatError) -> [FileUpload] {
         try reader.readMessages(field: "uploads", limit: CatalogLimits.fileUploadsPerDrive)
     }
 }
@@ -45,7 +45,7 @@ package struct FileUploadQuery: Query {
 
     package var slot: Slot? { self.name.bucket.slot }
 
-    package func answer(from view: CatalogView) throws(StoreFault) -> QueryResult<FileUpload> {
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<FileUpload> {
         try view.fileUpload(self.name).map { .found($0) } ?? .absent
     }
 }
@@ -53,19 +53,19 @@ package struct FileUploadQuery: Query {
 extension FileUploadsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.drive)
-        writer.writeOptionalMessage(self.person)
+        writer.writeOptionalMessage(self.user)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
-        self.init(of: try reader.readOptionalMessage(PersonName.self), in: drive)
+        self.init(of: try reader.readOptionalMessage(UserName.self), in: drive)
     }
 }
 
 extension FileUploadQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.name) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try UploadName(from: &reader))
     }
 }

@@ -4,7 +4,7 @@ internal import Wire
 
 /// Announces a file that will come in chunks. A client that has the hashes of its chunks finds the upload that it began
 /// before.
-package struct OpenFileUpload: UserCommand {
+package struct OpenFileUpload: SubjectCommand {
     package static let rules = CommandRules(
         tag: 80, scope: .dataGroups, proposer: .anyNode, grows: true)
 
@@ -37,7 +37,7 @@ package struct OpenFileUpload: UserCommand {
             }
         }
 
-        package init(from reader: inout ByteReader) throws(FormatFault) {
+        package init(from reader: inout ByteReader) throws(FormatError) {
             switch try reader.read(UInt8.self) {
             case 98: self = .fileUploadOpened(try FileUpload(from: &reader))
             case 85:
@@ -54,7 +54,7 @@ package struct OpenFileUpload: UserCommand {
 
     func outcome(refusedFor reason: DriveRefusal) -> Outcome { .driveRefused(reason) }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let tree = try entry.tree(of: self.drive),
             let bucket = try entry.anyBucket(self.drive)
         else { return .driveRefused(.noSuchDrive) }
@@ -75,13 +75,13 @@ package struct OpenFileUpload: UserCommand {
         let folders =
             self.makesFolders && found.item == nil && found.missing.count > 1
             ? try tree.createFolders(
-                found.missing.dropLast(), in: found.folders, by: self.subject.person)
+                found.missing.dropLast(), in: found.folders, by: self.subject.user)
             : found.folders
         guard let folder = folders.last, let name = found.item?.name ?? found.missing.last else {
             return .driveRefused(.isRoot)
         }
         let known = try entry.view.fileUploads(in: self.drive) {
-            $0.isSame(as: self.plan, to: name, in: folder.number, by: self.subject.person)
+            $0.isSame(as: self.plan, to: name, in: folder.number, by: self.subject.user)
                 && $0.laterFolders == later
         }
         if var known = known.first {
@@ -98,7 +98,7 @@ package struct OpenFileUpload: UserCommand {
         }
         let id = UploadID(rawValue: entry.version.rawValue)
         var upload = FileUpload(
-            id: id, person: self.subject.person, item: found.item?.number ?? tree.takeNumber(),
+            id: id, user: self.subject.user, item: found.item?.number ?? tree.takeNumber(),
             isNewItem: found.item == nil, folder: folder.number, name: name, plan: self.plan,
             opened: entry.now)
         upload.laterFolders = later
@@ -124,17 +124,17 @@ package struct OpenFileUpload: UserCommand {
 
     private func refusal(
         ofUploaderAt place: FoundPath, in tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if let refusal = try tree.refusal(ofSize: self.plan.sizeBytes, at: place) { return refusal }
         let all = try tree.entry.view.fileUploads(in: self.drive) { _ in true }
-        let own = all.count { $0.person == self.subject.person }
+        let own = all.count { $0.user == self.subject.user }
         return own < Self.maxPerUploader && all.count < CatalogLimits.fileUploadsPerDrive
             ? nil : .limitReached
     }
 
     private func refusal(
         for found: FoundPath, in tree: DriveTree
-    ) throws(StoreFault) -> DriveRefusal? {
+    ) throws(StoreError) -> DriveRefusal? {
         if let refusal = try tree.refusal(of: self.subject, as: .editor, on: found.items) {
             return refusal
         }
@@ -161,7 +161,7 @@ extension OpenFileUpload: WireMessage {
         writer.write(self.plan)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let drive = try BucketName(from: &reader)
         let subject = try Subject(from: &reader)
         let path = try ItemPath(from: &reader)

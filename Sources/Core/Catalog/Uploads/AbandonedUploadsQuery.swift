@@ -18,7 +18,7 @@ package struct AbandonedUploadsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<[UploadName]> {
+    ) throws(StoreError) -> QueryResult<[UploadName]> {
         .found(try view.abandonedUploads(untouchedSince: self.time, limit: self.limit))
     }
 
@@ -28,7 +28,7 @@ package struct AbandonedUploadsQuery: Query {
 
     package static func readAnswer(
         from reader: inout ByteReader
-    ) throws(FormatFault) -> [UploadName] {
+    ) throws(FormatError) -> [UploadName] {
         try reader.readMessages(field: "uploads", limit: CatalogLimits.sweepPage)
     }
 }
@@ -39,7 +39,7 @@ extension AbandonedUploadsQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             untouchedSince: try reader.readTimestamp(),
             limit: try reader.readPageLimit(CatalogLimits.sweepPage))

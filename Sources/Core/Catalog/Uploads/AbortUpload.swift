@@ -27,7 +27,7 @@ package struct AbortUpload: Command {
 
     package var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
         if let time = self.untouchedSince, progress.touched > time { return .uploadActive }
         try entry.uploads.end(self.upload)
@@ -41,10 +41,10 @@ extension AbortUpload: WireMessage {
         writer.writeOptional(self.untouchedSince) { $0.write($1) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             upload: try UploadName(from: &reader),
-            untouchedSince: try reader.readOptional { (reader) throws(FormatFault) in
+            untouchedSince: try reader.readOptional { (reader) throws(FormatError) in
                 try reader.readTimestamp()
             })
     }

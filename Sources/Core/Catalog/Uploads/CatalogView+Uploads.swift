@@ -3,29 +3,29 @@ package import Primitives
 
 /// Uploads, their parts, and the queues of the sweep.
 extension CatalogView {
-    package func upload(_ name: UploadName) throws(StoreFault) -> Upload? {
+    package func upload(_ name: UploadName) throws(StoreError) -> Upload? {
         try self.row(CatalogFamilies.rows, CatalogKeys.upload(name))
     }
 
-    package func progress(of name: UploadName) throws(StoreFault) -> UploadProgress? {
+    package func progress(of name: UploadName) throws(StoreError) -> UploadProgress? {
         try self.row(CatalogFamilies.rows, CatalogKeys.uploadProgress(name))
     }
 
     /// What an upload counts against the quota, or 0 if it isn't open.
-    package func heldBytes(of name: UploadName) throws(StoreFault) -> UInt64 {
+    package func heldBytes(of name: UploadName) throws(StoreError) -> UInt64 {
         guard let progress = try self.progress(of: name) else { return 0 }
         if let held = progress.heldBytes { return held }
         // In earlier releases, only uploads of files counted, with their announced size.
         return try self.fileUpload(name)?.plan.sizeBytes ?? 0
     }
 
-    package func completedUpload(_ name: UploadName) throws(StoreFault) -> CompletedUpload? {
+    package func completedUpload(_ name: UploadName) throws(StoreError) -> CompletedUpload? {
         try self.row(CatalogFamilies.rows, CatalogKeys.completedUpload(name))
     }
 
     /// The open uploads of a bucket, including implicit ones, in the order in which they were
     /// opened.
-    func uploads(of bucket: BucketName, limit: Int) throws(StoreFault) -> [UploadName] {
+    func uploads(of bucket: BucketName, limit: Int) throws(StoreError) -> [UploadName] {
         let cursor = self.scan(
             CatalogFamilies.rows, KeyRange(prefix: CatalogKeys.uploads(of: bucket)))
         var names: [UploadName] = []
@@ -39,7 +39,7 @@ extension CatalogView {
     /// One page of a bucket's open uploads, without implicit ones (Amazon S3,
     /// ListMultipartUploads). Its cost depends only on the number of its entries and common
     /// prefixes.
-    package func uploads(_ list: ListUploads) throws(StoreFault) -> UploadPage {
+    package func uploads(_ list: ListUploads) throws(StoreError) -> UploadPage {
         var page = UploadPage()
         let limit = min(list.limit, CatalogLimits.listPage)
         guard limit > 0 else { return page }
@@ -83,7 +83,7 @@ extension CatalogView {
     /// One page of an upload's parts. Nil if the upload isn't open.
     package func parts(
         of name: UploadName, after last: PartNumber?, limit: Int
-    ) throws(StoreFault) -> UploadPartPage? {
+    ) throws(StoreError) -> UploadPartPage? {
         guard let progress = try self.progress(of: name) else { return nil }
         var page = UploadPartPage(revision: progress.revision)
         guard let first = last.map(\.next) ?? .least else { return page }
@@ -103,7 +103,7 @@ extension CatalogView {
     /// The rows of a manifest's parts, beginning with the part `first`.
     package func parts(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber, limit: Int
-    ) throws(StoreFault) -> [ManifestPart] {
+    ) throws(StoreError) -> [ManifestPart] {
         let cursor = self.scan(
             CatalogFamilies.manifests, CatalogKeys.parts(of: id, in: bucket, from: first))
         var parts: [ManifestPart] = []
@@ -120,14 +120,14 @@ extension CatalogView {
 
     func firstPart(
         of id: ManifestID, in bucket: BucketName, from first: PartNumber
-    ) throws(StoreFault) -> ManifestPart? {
+    ) throws(StoreError) -> ManifestPart? {
         try self.parts(of: id, in: bucket, from: first, limit: 1).first
     }
 
     /// The chunk with this fingerprint, if a manifest still refers to it.
     package func chunk(
         _ fingerprint: ChunkFingerprint, in slot: Slot
-    ) throws(StoreFault) -> ChunkReference? {
+    ) throws(StoreError) -> ChunkReference? {
         let key = CatalogKeys.fingerprint(fingerprint, in: slot)
         guard let found = try self.row(CatalogFamilies.rows, key, as: ChunkReference.self),
             let row = try self.chunk(found.name, in: slot), row.references > 0
@@ -140,7 +140,7 @@ extension CatalogView {
     /// Uploads that have received no part since `time`.
     package func abandonedUploads(
         untouchedSince time: Timestamp, limit: Int
-    ) throws(StoreFault) -> [UploadName] {
+    ) throws(StoreError) -> [UploadName] {
         try self.queue(CatalogKeys.uploadAges, upTo: time, limit: limit).map {
             UploadName(bucket: $0.bucket, id: UploadID(rawValue: $0.number))
         }
@@ -148,7 +148,7 @@ extension CatalogView {
 
     func completedUploads(
         before time: Timestamp, limit: Int
-    ) throws(StoreFault) -> [(UploadName, Timestamp)] {
+    ) throws(StoreError) -> [(UploadName, Timestamp)] {
         try self.queue(
             CatalogKeys.completedUploadAges, upTo: time, limit: limit,
             maxReads: CatalogLimits.sweepPage
@@ -158,26 +158,26 @@ extension CatalogView {
     }
 
     /// Manifests that were doomed by `time`.
-    package func doomedManifests(
+    package func unreferencedManifests(
         before time: Timestamp, limit: Int
-    ) throws(StoreFault) -> [DoomedManifest] {
-        try self.queue(CatalogKeys.doomedManifestAges, upTo: time, limit: limit).map {
-            DoomedManifest(
-                doomed: $0.time, bucket: $0.bucket, manifest: ManifestID(rawValue: $0.number))
+    ) throws(StoreError) -> [UnreferencedManifest] {
+        try self.queue(CatalogKeys.unreferencedManifestAges, upTo: time, limit: limit).map {
+            UnreferencedManifest(
+                unreferenced: $0.time, bucket: $0.bucket, manifest: ManifestID(rawValue: $0.number))
         }
     }
 
     /// - Parameter maxReads: How many entries to look at, including those of other groups' slots.
     private func queue(
         _ prefix: [UInt8], upTo time: Timestamp, limit: Int, maxReads: Int = .max
-    ) throws(StoreFault) -> [(time: Timestamp, bucket: BucketName, number: UInt64)] {
+    ) throws(StoreError) -> [(time: Timestamp, bucket: BucketName, number: UInt64)] {
         let cursor = self.scan(CatalogFamilies.rows, KeyRange(prefix: prefix))
         var found: [(time: Timestamp, bucket: BucketName, number: UInt64)] = []
         for _ in 0..<maxReads {
             guard found.count < min(limit, CatalogLimits.sweepPage), let pair = try cursor.next()
             else { break }
             let place: (time: Timestamp, bucket: BucketName, number: UInt64)
-            do throws(FormatFault) {
+            do throws(FormatError) {
                 let (queued, bucket, number) = try CatalogKeys.queued(pair.key)
                 guard queued <= time else { break }
                 place = (queued, bucket, number)
@@ -189,14 +189,14 @@ extension CatalogView {
         return found
     }
 
-    func fileUpload(_ name: UploadName) throws(StoreFault) -> FileUpload? {
+    func fileUpload(_ name: UploadName) throws(StoreError) -> FileUpload? {
         try self.row(CatalogFamilies.rows, CatalogKeys.fileUpload(name))
     }
 
     /// The unfinished uploads of files in a drive, in the order in which they began.
     func fileUploads(
         in drive: BucketName, where isWanted: (FileUpload) -> Bool
-    ) throws(StoreFault) -> [FileUpload] {
+    ) throws(StoreError) -> [FileUpload] {
         var uploads: [FileUpload] = []
         for name in try self.uploads(of: drive, limit: Self.maxUploadsExamined)
         where uploads.count < CatalogLimits.fileUploadsPerDrive {

@@ -20,14 +20,14 @@ package struct CompleteUpload: Command {
     /// All other parts of the upload. The sweep releases them a few at a time. A command that names
     /// a part here and in `parts` can't be decoded.
     package let leftOut: PartSet
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let precondition: ObjectPrecondition
 
     package init(
         upload: UploadName, key: ObjectKey, revision: UInt64, parts: PartTable,
-        leftOut: PartSet = PartSet(), entityTag: EntityTag, sha256: [UInt8]? = nil,
+        leftOut: PartSet = PartSet(), etag: ObjectETag, sha256: [UInt8]? = nil,
         checksums: [ObjectChecksum] = [], precondition: ObjectPrecondition = .none
     ) {
         self.upload = upload
@@ -35,7 +35,7 @@ package struct CompleteUpload: Command {
         self.revision = revision
         self.parts = parts
         self.leftOut = leftOut
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.precondition = precondition
@@ -58,7 +58,7 @@ package struct CompleteUpload: Command {
 
     package var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let name = self.upload
         guard let bucket = try entry.bucket(name.bucket) else { return .noSuchBucket }
         guard let upload = try entry.view.upload(name),
@@ -92,7 +92,7 @@ package struct CompleteUpload: Command {
         let head = ObjectHead(
             version: entry.version(in: bucket), manifest: manifest, isInline: false,
             sealedFor: bucket.version, size: self.parts.sizeBytes, modified: entry.now,
-            entityTag: self.entityTag, sha256: self.sha256, checksums: self.checksums,
+            etag: self.etag, sha256: self.sha256, checksums: self.checksums,
             attributes: upload.attributes)
         if !upload.isImplicit { try entry.uploads.remember(head, of: upload, in: name) }
         try entry.objects.makeCurrent(head, of: self.key, in: name.bucket)
@@ -107,13 +107,13 @@ extension CompleteUpload: WireMessage {
         writer.write(self.revision)
         writer.write(self.parts)
         writer.write(self.leftOut)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.precondition)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let upload = try UploadName(from: &reader)
         let key = try ObjectKey(from: &reader)
         let revision = try reader.read(UInt64.self)
@@ -125,7 +125,7 @@ extension CompleteUpload: WireMessage {
         }
         self.init(
             upload: upload, key: key, revision: revision, parts: parts, leftOut: leftOut,
-            entityTag: try EntityTag(from: &reader),
+            etag: try ObjectETag(from: &reader),
             sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject),
@@ -147,7 +147,7 @@ extension CompleteUpload.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 22:
             self = .stored(VersionID(rawValue: try reader.read()), at: try reader.readTimestamp())

@@ -39,7 +39,7 @@ package struct OpenUpload: Command {
 
     package var slot: Slot? { self.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         guard let bucket = try entry.anyBucket(self.bucket) else { return .noSuchBucket }
         guard self.sealedFor == bucket.version else { return .bucketReplaced }
         let id = UploadID(rawValue: entry.version.rawValue)
@@ -69,7 +69,7 @@ extension OpenUpload: WireMessage {
         writer.write(self.isImplicit)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), key: try ObjectKey(from: &reader),
             sealedFor: VersionID(rawValue: try reader.read()),
@@ -87,7 +87,7 @@ extension OpenUpload.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 40: self = .uploadOpened(UploadID(rawValue: try reader.read()))
         case 21: self = .noSuchBucket

@@ -10,19 +10,19 @@ package struct PutPart: Command {
     package let upload: UploadName
     package let number: PartNumber
     package let size: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let source: PartSource
 
     package init(
-        upload: UploadName, number: PartNumber, size: UInt64, entityTag: EntityTag,
+        upload: UploadName, number: PartNumber, size: UInt64, etag: ObjectETag,
         sha256: [UInt8]? = nil, checksums: [ObjectChecksum] = [], source: PartSource
     ) {
         self.upload = upload
         self.number = number
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.source = source
@@ -47,7 +47,7 @@ package struct PutPart: Command {
 
     package var slot: Slot? { self.upload.bucket.slot }
 
-    package func apply(to entry: OpenEntry) throws(StoreFault) -> Outcome {
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
         let bucket = self.upload.bucket
         guard let open = try entry.anyBucket(bucket) else { return .noSuchBucket }
         guard var progress = try entry.view.progress(of: self.upload) else { return .noSuchUpload }
@@ -90,7 +90,7 @@ package struct PutPart: Command {
     }
 
     /// What the upload counts against the quota with this part.
-    private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreFault) -> UInt64 {
+    private func heldBytes(after held: UInt64, _ view: CatalogView) throws(StoreError) -> UInt64 {
         // An implicit upload ends with its request, and is checked then.
         guard try view.upload(self.upload)?.isImplicit == false else { return held }
         let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: self.upload.bucket)
@@ -101,12 +101,12 @@ package struct PutPart: Command {
         return min(max(sum, held), file.plan.sizeBytes)
     }
 
-    private func write(_ content: PartContent, to entry: OpenEntry) throws(StoreFault) {
+    private func write(_ content: PartContent, to entry: OpenEntry) throws(StoreError) {
         let bucket = self.upload.bucket
         let key = CatalogKeys.part(self.number, of: self.upload.id.manifest, in: bucket)
         let replaced = try entry.view.row(CatalogFamilies.manifests, key, as: ManifestPart.self)
         let part = ManifestPart(
-            number: self.number, size: self.size, entityTag: self.entityTag, sha256: self.sha256,
+            number: self.number, size: self.size, etag: self.etag, sha256: self.sha256,
             checksums: self.checksums, modified: entry.now, content: content)
         entry.put(CatalogFamilies.manifests, key, part.row)
         if let replaced { try entry.manifests.release(replaced.content, in: bucket) }
@@ -115,7 +115,7 @@ package struct PutPart: Command {
     /// The refusal, if an implicit upload can't become a part of this one.
     private func refusal(
         of inner: UploadName, at revision: UInt64, _ view: CatalogView
-    ) throws(StoreFault) -> Outcome? {
+    ) throws(StoreError) -> Outcome? {
         guard let progress = try view.progress(of: inner),
             try view.upload(inner)?.isImplicit == true
         else { return .noSuchUpload }
@@ -140,25 +140,25 @@ extension PutPart: WireMessage {
         writer.write(self.upload)
         writer.write(self.number)
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.source)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let upload = try UploadName(from: &reader)
         let number = try PartNumber(from: &reader)
         let sizeOffset = reader.offset
         let size = try reader.read(UInt64.self)
-        let entityTag = try EntityTag(from: &reader)
+        let etag = try ObjectETag(from: &reader)
         let sha256 = try reader.readSHA256()
         let checksums = try reader.readMessages(
             ObjectChecksum.self, field: "checksums", limit: CatalogLimits.checksumsPerObject)
         let source = try PartSource(from: &reader)
         guard source.allows(size: size) else { throw .invalid(field: "size", offset: sizeOffset) }
         self.init(
-            upload: upload, number: number, size: size, entityTag: entityTag, sha256: sha256,
+            upload: upload, number: number, size: size, etag: etag, sha256: sha256,
             checksums: checksums, source: source)
     }
 }
@@ -176,7 +176,7 @@ extension PartSource: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         switch try reader.read(UInt8.self) {
         case 1:
@@ -220,7 +220,7 @@ extension PutPart.Outcome {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 42: self = .partStored(revision: try reader.read(), at: try reader.readTimestamp())
         case 21: self = .noSuchBucket

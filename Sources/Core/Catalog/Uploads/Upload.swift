@@ -15,7 +15,7 @@ package struct UploadID: RawRepresentable, Hashable, Comparable, Sendable, Custo
 extension UploadID: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.rawValue) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(rawValue: try reader.read())
     }
 }
@@ -104,19 +104,19 @@ package struct CompletedUpload: Equatable, Sendable {
     package let version: VersionID
     package let completed: Timestamp
     package let size: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
 
     package init(
         key: ObjectKey, version: VersionID, completed: Timestamp, size: UInt64,
-        entityTag: EntityTag, sha256: [UInt8]?, checksums: [ObjectChecksum]
+        etag: ObjectETag, sha256: [UInt8]?, checksums: [ObjectChecksum]
     ) {
         self.key = key
         self.version = version
         self.completed = completed
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
     }
@@ -128,14 +128,14 @@ package struct CompletedUpload: Equatable, Sendable {
 /// The leader finds it in the queue of doomed manifests. After a wait, it proposes `SweepManifest`
 /// until the outcome says that nothing is left. Readers that have already begun can continue during
 /// the wait.
-package struct DoomedManifest: Equatable, Hashable, Sendable {
+package struct UnreferencedManifest: Equatable, Hashable, Sendable {
     /// In log time; orders the queue.
-    package let doomed: Timestamp
+    package let unreferenced: Timestamp
     package let bucket: BucketName
     package let manifest: ManifestID
 
-    package init(doomed: Timestamp, bucket: BucketName, manifest: ManifestID) {
-        self.doomed = doomed
+    package init(unreferenced: Timestamp, bucket: BucketName, manifest: ManifestID) {
+        self.unreferenced = unreferenced
         self.bucket = bucket
         self.manifest = manifest
     }
@@ -149,7 +149,7 @@ extension UploadName: WireMessage {
         writer.write(self.id.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             bucket: try BucketName(from: &reader), id: UploadID(rawValue: try reader.read()))
     }
@@ -161,7 +161,7 @@ extension UploadChecksum: WireMessage {
         writer.write(self.kind.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let at = reader.offset
         guard let algorithm = ChecksumAlgorithm(rawValue: try reader.read(UInt8.self)),
             let kind = Kind(rawValue: try reader.read(UInt8.self))
@@ -182,7 +182,7 @@ extension Upload: WireMessage {
         writer.write(self.isImplicit)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             id: UploadID(rawValue: try reader.read()), key: try ObjectKey(from: &reader),
@@ -202,7 +202,7 @@ extension UploadProgress: WireMessage {
         if let heldBytes { writer.write(heldBytes) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.readVersion(upTo: Self.versionWithHeldBytes)
         self.init(revision: try reader.read(), touched: try reader.readTimestamp())
         if version == Self.versionWithHeldBytes { self.heldBytes = try reader.read(UInt64.self) }
@@ -216,32 +216,32 @@ extension CompletedUpload: WireMessage {
         writer.write(self.version.rawValue)
         writer.write(self.completed)
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         try reader.readVersion(formatVersion)
         self.init(
             key: try ObjectKey(from: &reader), version: VersionID(rawValue: try reader.read()),
             completed: try reader.readTimestamp(), size: try reader.read(),
-            entityTag: try EntityTag(from: &reader), sha256: try reader.readSHA256(),
+            etag: try ObjectETag(from: &reader), sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject))
     }
 }
 
-extension DoomedManifest: WireMessage {
+extension UnreferencedManifest: WireMessage {
     package func encode(into writer: inout ByteWriter) {
-        writer.write(self.doomed)
+        writer.write(self.unreferenced)
         writer.write(self.bucket)
         writer.write(self.manifest.rawValue)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
-            doomed: try reader.readTimestamp(), bucket: try BucketName(from: &reader),
+            unreferenced: try reader.readTimestamp(), bucket: try BucketName(from: &reader),
             manifest: ManifestID(rawValue: try reader.read()))
     }
 }

@@ -40,18 +40,18 @@ package struct UploadPartPage: Equatable, Sendable {
 package struct ListedPart: Equatable, Sendable {
     package let number: PartNumber
     package let size: UInt64
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]?
     package let checksums: [ObjectChecksum]
     package let modified: Timestamp
 
     package init(
-        number: PartNumber, size: UInt64, entityTag: EntityTag, sha256: [UInt8]?,
+        number: PartNumber, size: UInt64, etag: ObjectETag, sha256: [UInt8]?,
         checksums: [ObjectChecksum], modified: Timestamp
     ) {
         self.number = number
         self.size = size
-        self.entityTag = entityTag
+        self.etag = etag
         self.sha256 = sha256
         self.checksums = checksums
         self.modified = modified
@@ -59,7 +59,7 @@ package struct ListedPart: Equatable, Sendable {
 
     package init(_ part: ManifestPart) {
         self.init(
-            number: part.number, size: part.size, entityTag: part.entityTag, sha256: part.sha256,
+            number: part.number, size: part.size, etag: part.etag, sha256: part.sha256,
             checksums: part.checksums, modified: part.modified)
     }
 }
@@ -72,7 +72,7 @@ extension ListedUpload: WireMessage {
         writer.writeOptionalMessage(self.checksum)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             key: try ObjectKey(from: &reader), id: UploadID(rawValue: try reader.read()),
             opened: try reader.readTimestamp(), checksum: try reader.readOptionalMessage())
@@ -86,7 +86,7 @@ extension UploadPartPage: WireMessage {
         writer.write(self.isTruncated)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             revision: try reader.read(),
             parts: try reader.readMessages(field: "parts", limit: CatalogLimits.listPage),
@@ -98,16 +98,16 @@ extension ListedPart: WireMessage {
     package func encode(into writer: inout ByteWriter) {
         writer.write(self.number)
         writer.write(self.size)
-        writer.write(self.entityTag)
+        writer.write(self.etag)
         writer.writeOptional(self.sha256) { $0.writeBytes($1) }
         writer.writeMessages(self.checksums)
         writer.write(self.modified)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             number: try PartNumber(from: &reader), size: try reader.read(),
-            entityTag: try EntityTag(from: &reader), sha256: try reader.readSHA256(),
+            etag: try ObjectETag(from: &reader), sha256: try reader.readSHA256(),
             checksums: try reader.readMessages(
                 field: "checksums", limit: CatalogLimits.checksumsPerObject),
             modified: try reader.readTimestamp())

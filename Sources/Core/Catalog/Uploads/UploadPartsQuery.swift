@@ -22,7 +22,7 @@ package struct UploadPartsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<UploadPartPage> {
+    ) throws(StoreError) -> QueryResult<UploadPartPage> {
         try view.parts(of: self.upload, after: self.last, limit: self.limit).map { .found($0) }
             ?? .absent
     }
@@ -35,7 +35,7 @@ extension UploadPartsQuery: WireMessage {
         writer.write(UInt32(self.limit))
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(
             try UploadName(from: &reader), after: try reader.readOptionalMessage(),
             limit: try reader.readPageLimit(CatalogLimits.listPage))

@@ -17,7 +17,7 @@ package struct UploadQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<FoundUpload> {
+    ) throws(StoreError) -> QueryResult<FoundUpload> {
         if let upload = try view.upload(self.name), let progress = try view.progress(of: self.name)
         {
             return .found(.open(upload, progress))
@@ -34,7 +34,7 @@ extension UploadQuery: WireMessage {
         writer.write(self.name)
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try UploadName(from: &reader))
     }
 }
@@ -57,7 +57,7 @@ extension FoundUpload: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         switch try reader.read(UInt8.self) {
         case 17: self = .open(try Upload(from: &reader), try UploadProgress(from: &reader))
         case 18: self = .completed(try CompletedUpload(from: &reader))

@@ -14,7 +14,7 @@ enum UploadProgressRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let progress = try UploadProgress(decoding: value)
         let (bucket, number) = try CatalogKeys.member(key)
         let name = UploadName(bucket: bucket, id: UploadID(rawValue: number))
@@ -35,7 +35,7 @@ enum CompletedUploadRows: SlotRowKind {
 
     static func traces(
         of key: [UInt8], _ value: [UInt8]
-    ) throws(FormatFault) -> SlotRowTraces {
+    ) throws(FormatError) -> SlotRowTraces {
         let completed = try CompletedUpload(decoding: value).completed
         let (bucket, number) = try CatalogKeys.member(key)
         let name = UploadName(bucket: bucket, id: UploadID(rawValue: number))

@@ -9,7 +9,7 @@ struct Uploads {
     /// Makes the rows of an upload, apart from its place in listings.
     ///
     /// - Parameter reservedBytes: Counts against the quota before any part arrives.
-    func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreFault)
+    func open(_ upload: Upload, in bucket: BucketName, reservedBytes: UInt64 = 0) throws(StoreError)
     {
         try self.forgetCompleted()
         let name = UploadName(bucket: bucket, id: upload.id)
@@ -23,7 +23,7 @@ struct Uploads {
     }
 
     /// Ends an upload and queues its parts for release.
-    func end(_ name: UploadName) throws(StoreFault) {
+    func end(_ name: UploadName) throws(StoreError) {
         try self.deleteRows(of: name)
         try self.endFileUpload(name)
         self.entry.manifests.doom(.all, of: name.id.manifest, in: name.bucket)
@@ -31,7 +31,7 @@ struct Uploads {
 
     /// Deletes all rows of an upload except those of its parts, and releases its quota. Ignores
     /// missing rows: they must not stop all voters of a group at the same entry.
-    func deleteRows(of name: UploadName) throws(StoreFault) {
+    func deleteRows(of name: UploadName) throws(StoreError) {
         let held = try self.entry.view.heldBytes(of: name)
         try self.entry.quotas.addUsage(-Int64(clamping: held), to: name.bucket)
         let upload = try self.entry.view.upload(name)
@@ -67,19 +67,19 @@ struct Uploads {
     /// Stores the result of a completed upload, for a client that did not receive the answer.
     func remember(
         _ head: ObjectHead, of upload: Upload, in name: UploadName
-    ) throws(StoreFault) {
+    ) throws(StoreError) {
         try self.forgetCompleted()
         let now = self.entry.now
         let completed = CompletedUpload(
             key: upload.key, version: head.version, completed: now, size: head.size,
-            entityTag: head.entityTag, sha256: head.sha256, checksums: head.checksums)
+            etag: head.etag, sha256: head.sha256, checksums: head.checksums)
         self.entry.put(CatalogFamilies.rows, CatalogKeys.completedUpload(name), completed.row)
         self.entry.put(
             CatalogFamilies.rows, CatalogKeys.completedUploadAge(name, completed: now), [])
     }
 
     /// Deletes the results of some completed uploads whose lifetime is over.
-    func forgetCompleted() throws(StoreFault) {
+    func forgetCompleted() throws(StoreError) {
         let expired = try self.entry.view.completedUploads(
             before: self.entry.now + (.zero - CatalogLimits.completedUploadLifetime),
             limit: CatalogLimits.completedUploadsSwept)

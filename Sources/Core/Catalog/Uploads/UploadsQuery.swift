@@ -14,7 +14,7 @@ package struct UploadsQuery: Query {
 
     package func answer(
         from view: CatalogView
-    ) throws(StoreFault) -> QueryResult<UploadPage> {
+    ) throws(StoreError) -> QueryResult<UploadPage> {
         guard try view.hasBucket(self.list.bucket) else { return .noSuchBucket }
         return .found(try view.uploads(self.list))
     }
@@ -23,7 +23,7 @@ package struct UploadsQuery: Query {
 extension UploadsQuery: WireMessage {
     package func encode(into writer: inout ByteWriter) { writer.write(self.list) }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         self.init(try ListUploads(from: &reader))
     }
 }

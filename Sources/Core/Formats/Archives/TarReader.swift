@@ -27,7 +27,7 @@ package struct TarReader: Sendable {
         case invalidName
     }
 
-    package enum Fault: Error, Equatable, Sendable {
+    package enum Failure: Error, Equatable, Sendable {
         /// - `block`: from the beginning of the archive.
         case malformed(reason: String)
     }
@@ -51,7 +51,7 @@ package struct TarReader: Sendable {
 
     package init() {}
 
-    package mutating func read(header block: [UInt8]) throws(Fault) -> Step {
+    package mutating func read(header block: [UInt8]) throws(Failure) -> Step {
         if self.afterSparseMap != nil {
             return block[504] == 0 ? self.afterSparseMap.take() ?? .next : .next
         }
@@ -126,7 +126,7 @@ package struct TarReader: Sendable {
     }
 
     /// Takes the bytes that `readDetails` asked for, without their padding.
-    package mutating func read(details bytes: [UInt8]) throws(Fault) {
+    package mutating func read(details bytes: [UInt8]) throws(Failure) {
         let type = self.detailsType.take()
         switch type {
         case UInt8(ascii: "L"): self.details["path"] = Self.text(bytes[...])
@@ -136,7 +136,7 @@ package struct TarReader: Sendable {
         }
     }
 
-    private static func read(records: [UInt8], into details: inout [String: [UInt8]]) throws(Fault)
+    private static func read(records: [UInt8], into details: inout [String: [UInt8]]) throws(Failure)
     {
         var rest = records[...]
         while !rest.isEmpty {

@@ -5,10 +5,10 @@ import Primitives
 /// same one.
 ///
 /// Each name says whose the item is. A sync client merges a folder of its device with the server's folder of that name. If a
-/// share were called `Photos`, the first sync would send the person's own photos to the owner. For the same reason a mount
-/// never gets a name that an earlier one had: what a device keeps of an ended share becomes the person's own folder.
+/// share were called `Photos`, the first sync would send the user's own photos to the owner. For the same reason a mount
+/// never gets a name that an earlier one had: what a device keeps of an ended share becomes the user's own folder.
 package enum MountPlan {
-    /// An item of another drive that a person should find in their own.
+    /// An item of another drive that a user should find in their own.
     package struct Wanted: Equatable, Sendable {
         package let item: DriveItem
         package let name: String
@@ -36,7 +36,7 @@ package enum MountPlan {
         var used = taken.union(table.mounts.map(\.name.key))
         let kept = Set(mounts.map(\.item))
         for item in wanted where !kept.contains(item.item) {
-            guard mounts.count < CatalogLimits.mountsPerPerson else { break }
+            guard mounts.count < CatalogLimits.mountsPerUser else { break }
             let name = self.names(for: item).first {
                 !table.formerNames.contains($0) && used.insert($0.key).inserted
             }

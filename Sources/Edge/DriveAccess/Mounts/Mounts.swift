@@ -3,12 +3,12 @@ import IORuntime
 import ObjectAccess
 import Primitives
 
-/// An item of another drive that a person finds in the root of their own.
+/// An item of another drive that a user finds in the root of their own.
 package struct MountedItem: Equatable, Sendable {
     package enum Origin: Equatable, Sendable {
-        /// Somebody shares it with the person.
+        /// Somebody shares it with the user.
         case share
-        /// Somebody shares it with a team of the person.
+        /// Somebody shares it with a team of the user.
         case teamShare
         case teamDrive
     }
@@ -28,51 +28,51 @@ package struct MountedItem: Equatable, Sendable {
 
     fileprivate static let team = "team"
 
-    /// Whether the person may give it a name. The name must still say whose it is (see `MountPlan`).
+    /// Whether the user may give it a name. The name must still say whose it is (see `MountPlan`).
     package func mayBeNamed(_ name: ItemName) -> Bool {
         ["(\(self.owner))", "(\(self.owner) "].contains { name.description.contains($0) }
     }
 }
 
-/// Everything that a person finds in the root of their own drive, and doesn't own.
+/// Everything that a user finds in the root of their own drive, and doesn't own.
 package struct MountList: Equatable, Sendable {
     package let items: [MountedItem]
     /// Changes when an item comes, goes for good or is renamed, and never returns. 0: there was no item yet.
     package let revision: VersionID
 }
 
-/// What others share with people, and the drives of their teams, in the root of their own drives. Sync clients know no
+/// What others share with users, and the drives of their teams, in the root of their own drives. Sync clients know no
 /// other place.
 package final class Mounts: Sendable {
     private static let lifetime: Duration = .seconds(1)
-    private static let mostPeople = 10_000
+    private static let maxUsers = 10_000
     /// How often names are chosen again if somebody else changes them.
-    private static let mostTries = 10
+    private static let maxTries = 10
 
     private let drives: DriveAccess
-    private let known: FactCache<PersonName, MountList, DriveFault>
+    private let known: TTLCache<UserName, MountList, DriveError>
 
     package init(_ drives: DriveAccess) {
         self.drives = drives
-        self.known = FactCache(
-            lifetime: Self.lifetime, mostFacts: Self.mostPeople, mostAbsences: 0)
+        self.known = TTLCache(
+            lifetime: Self.lifetime, maxFacts: Self.maxUsers, maxAbsences: 0)
     }
 
-    /// Everything that the person hasn't hidden. Some of it may be gone; the drives know that.
+    /// Everything that the user hasn't hidden. Some of it may be gone; the drives know that.
     ///
     /// Throws if anything can't be read: a client deletes its copy of a folder that is missing from a list.
     ///
     /// - Parameter isFreshOnly: false: what was true a second ago is good enough.
     package func list(
         of subject: Subject, isFreshOnly: Bool = false, deadline: Instant
-    ) async throws(DriveFault) -> MountList {
+    ) async throws(DriveError) -> MountList {
         let list = try await self.known.fact(
-            subject.person, in: self.drives.environment, deadline: deadline,
+            subject.user, in: self.drives.environment, deadline: deadline,
             isFreshOnly: isFreshOnly
-        ) { () async throws(DriveFault) -> MountList? in
+        ) { () async throws(DriveError) -> MountList? in
             try await self.read(subject, deadline: deadline)
         }
-        guard let list else { throw .access(.unavailable("the shares of a person")) }
+        guard let list else { throw .access(.unavailable("the shares of a user")) }
         return list
     }
 
@@ -84,9 +84,9 @@ package final class Mounts: Sendable {
 
     private func read(
         _ subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> MountList {
+    ) async throws(DriveError) -> MountList {
         let found = try await self.find(subject, deadline: deadline)
-        let table = try await self.name(found.map(\.wanted), for: subject.person, deadline)
+        let table = try await self.name(found.map(\.wanted), for: subject.user, deadline)
         let names = Dictionary(uniqueKeysWithValues: table.mounts.map { ($0.item, $0.name) })
         // What is hidden keeps its name.
         let items = found.filter { !$0.isHidden }.compactMap { found in
@@ -99,8 +99,8 @@ package final class Mounts: Sendable {
 
     private func find(
         _ subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [Found] {
-        let own = subject.person.drive
+    ) async throws(DriveError) -> [Found] {
+        let own = subject.user.drive
         let teamDrives = try await self.drives.teamDrives(of: subject, deadline: deadline)
         var found = teamDrives.map { drive in
             Found(
@@ -121,27 +121,27 @@ package final class Mounts: Sendable {
                     wanted: MountPlan.Wanted(
                         notice.item, named: notice.name, from: notice.item.drive.text,
                         isFolder: notice.isFolder),
-                    origin: notice.recipient == subject.person ? .share : .teamShare,
+                    origin: notice.recipient == subject.user ? .share : .teamShare,
                     isHidden: share.isHidden))
         }
         return found
     }
 
-    /// The names of items, which the person's group keeps. New ones get theirs here.
+    /// The names of items, which the user's group keeps. New ones get theirs here.
     private func name(
-        _ wanted: [MountPlan.Wanted], for person: PersonName, _ deadline: Instant
-    ) async throws(DriveFault) -> MountTable {
-        for _ in 0..<Self.mostTries {
-            let table = try await self.drives.ask(MountsQuery(of: person), deadline: deadline)
+        _ wanted: [MountPlan.Wanted], for user: UserName, _ deadline: Instant
+    ) async throws(DriveError) -> MountTable {
+        for _ in 0..<Self.maxTries {
+            let table = try await self.drives.ask(MountsQuery(of: user), deadline: deadline)
             var taken = Set<[UInt8]>()
             var mounts: [Mount]
             repeat {
                 mounts = MountPlan.mounts(for: wanted, after: table, taken: taken)
             } while try await self.takeNames(
-                of: mounts.filter { !table.mounts.contains($0) }, person, &taken, deadline)
+                of: mounts.filter { !table.mounts.contains($0) }, user, &taken, deadline)
             guard mounts != table.mounts else { return table }
             // Read again: it has a new revision then.
-            let set = SetMounts(mounts, of: person, replacing: table)
+            let set = SetMounts(mounts, of: user, replacing: table)
             _ = try await self.drives.submit(set, deadline: deadline)
         }
         throw .access(.unavailable("others go on changing the names of shares"))
@@ -149,13 +149,13 @@ package final class Mounts: Sendable {
 
     /// Whether the own drive has some of the names already.
     private func takeNames(
-        of mounts: [Mount], _ person: PersonName, _ taken: inout Set<[UInt8]>, _ deadline: Instant
-    ) async throws(DriveFault) -> Bool {
+        of mounts: [Mount], _ user: UserName, _ taken: inout Set<[UInt8]>, _ deadline: Instant
+    ) async throws(DriveError) -> Bool {
         let count = taken.count
         for mount in mounts {
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 _ = try await self.drives.find(
-                    ItemPath([mount.name]), in: person.drive, for: person, deadline: deadline)
+                    ItemPath([mount.name]), in: user.drive, for: user, deadline: deadline)
                 taken.insert(mount.name.key)
             } catch { guard error == .refused(.noSuchItem) else { throw error } }
         }
@@ -166,9 +166,9 @@ package final class Mounts: Sendable {
 
     /// Gives a mount another name. The item itself keeps its own.
     package func rename(
-        _ item: DriveItem, to name: ItemName, of person: PersonName, deadline: Instant
-    ) async throws(DriveFault) {
-        let table = try await self.drives.ask(MountsQuery(of: person), deadline: deadline)
+        _ item: DriveItem, to name: ItemName, of user: UserName, deadline: Instant
+    ) async throws(DriveError) {
+        let table = try await self.drives.ask(MountsQuery(of: user), deadline: deadline)
         guard table.mounts.contains(where: { $0.item == item }) else {
             throw .refused(.noSuchItem)
         }
@@ -176,22 +176,22 @@ package final class Mounts: Sendable {
             throw .refused(.nameTaken)
         }
         let mounts = table.mounts.map { $0.item == item ? Mount(item, named: name) : $0 }
-        let set = SetMounts(mounts, of: person, replacing: table)
+        let set = SetMounts(mounts, of: user, replacing: table)
         // Another edge has changed the mounts, or the own drive has the name.
         guard try await self.drives.submit(set, deadline: deadline) == .mountsSet else {
             throw .refused(.nameTaken)
         }
-        self.known.forget(person)
+        self.known.forget(user)
     }
 
-    /// Takes a share out of the person's drive. The right stays, and the page can show it again.
+    /// Takes a share out of the user's drive. The right stays, and the page can show it again.
     package func hide(
-        _ item: DriveItem, of person: PersonName, deadline: Instant
-    ) async throws(DriveFault) {
-        let hide = HideShare(item, of: person, isHidden: true)
+        _ item: DriveItem, of user: UserName, deadline: Instant
+    ) async throws(DriveError) {
+        let hide = HideShare(item, of: user, isHidden: true)
         guard try await self.drives.submit(hide, deadline: deadline) == .shareRecorded else {
             throw .refused(.noSuchItem)
         }
-        self.known.forget(person)
+        self.known.forget(user)
     }
 }

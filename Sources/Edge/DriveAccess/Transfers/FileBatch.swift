@@ -20,9 +20,9 @@ package struct FileBatch: Sendable {
     /// The largest file that a batch takes.
     package static let largestFileBytes = 256 << 10
     /// The bytes are in memory until the command is answered.
-    private static let mostBytes = 512 << 10
+    private static let maxBytes = 512 << 10
     /// Of the files that are so small that the command carries them.
-    private static let mostCarriedBytes = 128 << 10
+    private static let maxCarriedBytes = 128 << 10
 
     /// Path components that differ from those of the previous file. Each may be a new folder, and
     /// together they must stay within `CatalogLimits.rowsPerCommand`.
@@ -37,8 +37,8 @@ package struct FileBatch: Sendable {
     package init(for drives: DriveAccess) { self.inlineBytes = drives.bytes.bodies.inlineBytes }
 
     package var isFull: Bool {
-        self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.mostBytes
-            || self.carriedBytes >= Self.mostCarriedBytes
+        self.files.count == CatalogLimits.filesPerCommand || self.sizeBytes >= Self.maxBytes
+            || self.carriedBytes >= Self.maxCarriedBytes
             || self.distinctNames >= Self.maxDistinctNames
     }
 
@@ -61,7 +61,7 @@ extension DriveAccess {
     package func store(
         _ batch: FileBatch, in drive: BucketName, by subject: LiveSubject,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveFault) -> [Result<ItemName, DriveFault>] {
+    ) async throws(DriveError) -> [Result<ItemName, DriveError>] {
         let bucket = try await self.open(drive, deadline: deadline)
         let files = try await self.write(batch.files, in: bucket, on: loop, deadline: deadline)
         let outcome = try await self.submit(
@@ -80,13 +80,13 @@ extension DriveAccess {
     /// Stores the bytes of files, and returns what names them, in their order.
     private func write(
         _ files: [FileBatch.File], in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveFault) -> [PutFiles.File] {
+    ) async throws(DriveError) -> [PutFiles.File] {
         var written = [PutFiles.File?](repeating: nil, count: files.count)
-        var fault: AccessFault?
-        await withTaskGroup(of: (Int, Result<PutFiles.File, AccessFault>).self) { group in
+        var failure: AccessError?
+        await withTaskGroup(of: (Int, Result<PutFiles.File, AccessError>).self) { group in
             var waiting = files.enumerated().makeIterator()
             func beginNext() {
-                guard fault == nil, let (place, file) = waiting.next() else { return }
+                guard failure == nil, let (place, file) = waiting.next() else { return }
                 group.addTask {
                     let result = await self.write(file, in: bucket, on: loop, deadline: deadline)
                     return (place, result)
@@ -96,19 +96,19 @@ extension DriveAccess {
             while let (place, result) = await group.next() {
                 switch result {
                 case .success(let file): written[place] = file
-                case .failure(let error): fault = fault ?? error
+                case .failure(let error): failure = failure ?? error
                 }
                 beginNext()
             }
         }
-        if let fault { throw .access(fault) }
+        if let failure { throw .access(failure) }
         return written.compactMap(\.self)
     }
 
     private func write(
         _ file: FileBatch.File, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async -> Result<PutFiles.File, AccessFault> {
-        do throws(AccessFault) {
+    ) async -> Result<PutFiles.File, AccessError> {
+        do throws(AccessError) {
             let (new, body) = try await self.write(
                 BytesSource(file.bytes), StatedBody(sizeBytes: UInt64(file.bytes.count)),
                 file.attributes, file.details, in: bucket, on: loop, deadline: deadline)

@@ -9,7 +9,7 @@ package struct FileUploads: Sendable {
     /// The hash of a file is made of the hashes of blocks of this size, so chunks are multiples of it.
     package static let blockBytes: UInt64 = 4 << 20
     /// The size of the largest file that may come in chunks, and of the largest chunk.
-    package static let mostBytes: UInt64 = 40 << 40
+    package static let maxBytes: UInt64 = 40 << 40
 
     private let drives: DriveAccess
 
@@ -23,11 +23,11 @@ package struct FileUploads: Sendable {
         return Self.blockBytes * max(1, rest == 0 ? whole : whole + 1)
     }
 
-    /// Announces a file. Returns the upload that the same person began before, if the plan has its fingerprint.
+    /// Announces a file. Returns the upload that the same user began before, if the plan has its fingerprint.
     package func open(
         _ plan: FileUpload.Plan, to path: ItemPath, in drive: BucketName, by subject: Subject,
         makesFolders: Bool, deadline: Instant
-    ) async throws(DriveFault) -> FileUpload {
+    ) async throws(DriveError) -> FileUpload {
         let open = OpenFileUpload(
             plan, to: path, in: drive, by: subject, makesFolders: makesFolders)
         switch try await self.drives.submit(open, deadline: deadline) {
@@ -36,17 +36,17 @@ package struct FileUploads: Sendable {
         }
     }
 
-    /// An upload of this person, or one that became a file within the last day.
+    /// An upload of this user, or one that became a file within the last day.
     package func upload(
         _ name: UploadName, of subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> FileUpload {
-        do throws(DriveFault) {
+    ) async throws(DriveError) -> FileUpload {
+        do throws(DriveError) {
             let upload = try await self.drives.ask(FileUploadQuery(name), deadline: deadline)
-            guard upload.person == subject.person else { throw .refused(.noSuchUpload) }
+            guard upload.user == subject.user else { throw .refused(.noSuchUpload) }
             let owner = try await self.owner(of: name.bucket, deadline: deadline)
-            guard owner != subject.person.owner || subject.scope != nil else { return upload }
+            guard owner != subject.user.owner || subject.scope != nil else { return upload }
             // The right may have ended since, and a session may open only some folders.
-            func check(_ item: ItemNumber) async throws(DriveFault) -> DriveRefusal? {
+            func check(_ item: ItemNumber) async throws(DriveError) -> DriveRefusal? {
                 let room = RoomQuery(for: 0, at: ItemPath(from: item), in: name.bucket, by: subject)
                 return try await self.drives.ask(room, deadline: deadline).refusal
             }
@@ -65,8 +65,8 @@ package struct FileUploads: Sendable {
 
     private func owner(
         of drive: BucketName, deadline: Instant
-    ) async throws(DriveFault) -> OwnerID {
-        do throws(AccessFault) {
+    ) async throws(DriveError) -> OwnerID {
+        do throws(AccessError) {
             return try await self.drives.bytes.buckets.owner(of: drive, deadline: deadline)
         } catch {
             if case .noSuchBucket = error { throw .refused(.noSuchDrive) }
@@ -81,7 +81,7 @@ package struct FileUploads: Sendable {
     package func store(
         _ chunk: PartNumber, of name: UploadName, _ source: any BodySource, stated: StatedBody,
         by subject: Subject, on loop: any EventLoop, deadline: Instant
-    ) async throws(DriveFault) -> (tag: EntityTag, file: LocatedItem?)? {
+    ) async throws(DriveError) -> (tag: ObjectETag, file: LocatedItem?)? {
         let sender = LiveSubject(subject, self.drives)
         let upload = try await self.upload(name, of: subject, deadline: deadline)
         guard let size = upload.plan.size(of: chunk), size == stated.sizeBytes ?? size else {
@@ -90,7 +90,7 @@ package struct FileUploads: Sendable {
         guard upload.finished == nil else {
             return try await self.repeated(chunk, source, upload, name, by: subject, deadline)
         }
-        if name.bucket != subject.person.drive {
+        if name.bucket != subject.user.drive {
             self.drives.require(.writePermission, of: subject) { drives, subject, deadline in
                 _ = try await FileUploads(drives).upload(name, of: subject, deadline: deadline)
                 return true
@@ -99,7 +99,7 @@ package struct FileUploads: Sendable {
         var stated = stated
         stated.sizeBytes = size
         let stored: StoredPart
-        do throws(AccessFault) {
+        do throws(AccessError) {
             stored = try await self.drives.bytes.putPart(
                 chunk, of: name.id, of: OpenFileUpload.key, in: name.bucket, source, stated: stated,
                 on: loop, deadline: deadline)
@@ -112,10 +112,10 @@ package struct FileUploads: Sendable {
         }
         let deadline = max(deadline, loop.now + Self.completionTimeout)
         let now = try await self.drives.ask(FileUploadQuery(name), deadline: deadline)
-        guard now.isComplete else { return (stored.entityTag, nil) }
+        guard now.isComplete else { return (stored.etag, nil) }
         let subject = try await sender.current(deadline: deadline)
         let file = try await self.complete(now, name, by: subject, deadline: deadline)
-        return (stored.entityTag, file)
+        return (stored.etag, file)
     }
 
     /// The answer for a client that has missed it: the chunk comes again after the file was complete.
@@ -123,7 +123,7 @@ package struct FileUploads: Sendable {
     private func repeated(
         _ chunk: PartNumber, _ source: any BodySource, _ upload: FileUpload, _ name: UploadName,
         by subject: Subject, _ deadline: Instant
-    ) async throws(DriveFault) -> (tag: EntityTag, file: LocatedItem?)? {
+    ) async throws(DriveError) -> (tag: ObjectETag, file: LocatedItem?)? {
         // The rows of the parts stay as long as the version of the file that they became.
         let query = ManifestPartsQuery(upload.id.manifest, in: name.bucket, from: chunk, limit: 1)
         guard let part = try await self.drives.ask(query, deadline: deadline).first,
@@ -131,7 +131,7 @@ package struct FileUploads: Sendable {
         else { return nil }
         var tag = MD5Digest()
         var receivedBytes: UInt64 = 0
-        do throws(BodyFault) {
+        do throws(BodyError) {
             while receivedBytes <= part.size {
                 let bytes = try await source.next(upTo: 256 << 10)
                 if bytes.isEmpty { break }
@@ -139,14 +139,14 @@ package struct FileUploads: Sendable {
                 receivedBytes += UInt64(bytes.count)
             }
         } catch { throw .access(.source(error)) }
-        guard Hex.encode(tag.finish()) == part.entityTag.text else { return nil }
+        guard Hex.encode(tag.finish()) == part.etag.text else { return nil }
         let file = try await self.complete(upload, name, by: subject, deadline: deadline)
-        return (part.entityTag, file)
+        return (part.etag, file)
     }
 
     private static let completionTimeout: Duration = .seconds(30)
     /// How often completing is tried if a chunk comes again each time.
-    private static let mostCompletions = 8
+    private static let maxCompletions = 8
 
     /// Makes a file of an upload whose chunks have all come. Does the same again for an upload that became one before.
     ///
@@ -154,15 +154,15 @@ package struct FileUploads: Sendable {
     package func complete(
         _ upload: FileUpload, _ name: UploadName, to path: ItemPath? = nil, by subject: Subject,
         deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         guard upload.isComplete else { throw .refused(.changed) }
-        for _ in 0..<Self.mostCompletions {
+        for _ in 0..<Self.maxCompletions {
             let sum = try await self.sum(of: name, upload, deadline: deadline)
             let complete = CompleteFileUpload(
-                name.id, sum.parts, revision: sum.revision, entityTag: sum.entityTag,
+                name.id, sum.parts, revision: sum.revision, etag: sum.etag,
                 contentHash: sum.contentHash, checksums: sum.checksums, to: path, in: name.bucket,
                 by: subject)
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 return try await self.drives.change(complete, deadline: deadline)
                     .hidingName(behind: path?.names.last ?? upload.name)
             } catch {
@@ -178,9 +178,9 @@ package struct FileUploads: Sendable {
     /// Ends an upload and deletes its chunks.
     package func cancel(
         _ name: UploadName, by subject: Subject, deadline: Instant
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         let upload: FileUpload?
-        do throws(DriveFault) {
+        do throws(DriveError) {
             upload = try await self.all(in: name.bucket, for: subject, deadline: deadline)
                 .first { $0.id == name.id }
         } catch {
@@ -194,7 +194,7 @@ package struct FileUploads: Sendable {
     /// Everybody's unfinished uploads in a drive. Its managers may see and cancel them.
     package func all(
         in drive: BucketName, for subject: Subject, deadline: Instant
-    ) async throws(DriveFault) -> [FileUpload] {
+    ) async throws(DriveError) -> [FileUpload] {
         let use = try await self.drives.ask(DriveQuery(drive, for: subject), deadline: deadline)
         guard use.role == .manager else { throw .refused(.forbidden) }
         return try await self.drives.ask(FileUploadsQuery(of: nil, in: drive), deadline: deadline)
@@ -206,15 +206,15 @@ package struct FileUploads: Sendable {
     private struct Sum {
         var parts = PartTable()
         var revision: UInt64
-        var entityTag: EntityTag
+        var etag: ObjectETag
         var contentHash: [UInt8]?
         var checksums: [ObjectChecksum]
     }
 
     private func revision(
         _ name: UploadName, _ deadline: Instant
-    ) async throws(DriveFault) -> UInt64? {
-        do throws(AccessFault) {
+    ) async throws(DriveError) -> UInt64? {
+        do throws(AccessError) {
             return try await self.drives.bytes.listParts(
                 of: name.id, in: name.bucket, limit: 1, deadline: deadline
             ).revision
@@ -227,7 +227,7 @@ package struct FileUploads: Sendable {
     /// The SHA-256 of each chunk that stores hold, by its number; nil if the upload isn't open any more.
     package func hashes(
         of name: UploadName, deadline: Instant
-    ) async throws(DriveFault) -> [Int: [UInt8]]? {
+    ) async throws(DriveError) -> [Int: [UInt8]]? {
         try await self.parts(of: name, deadline: deadline).map {
             $0.parts.reduce(into: [:]) { $0[Int($1.number.rawValue)] = $1.sha256 }
         }
@@ -236,7 +236,7 @@ package struct FileUploads: Sendable {
     /// The SHA-256 of each chunk that a file was made of. One that came as a whole is one chunk.
     package func hashes(
         of file: StoredFile, in drive: BucketName, deadline: Instant
-    ) async throws(DriveFault) -> Set<[UInt8]> {
+    ) async throws(DriveError) -> Set<[UInt8]> {
         var hashes = Set([file.head.sha256].compactMap(\.self))
         var next: PartNumber? = .least
         while let first = next {
@@ -252,9 +252,9 @@ package struct FileUploads: Sendable {
     /// Nil if the upload isn't open.
     private func parts(
         of name: UploadName, deadline: Instant
-    ) async throws(DriveFault) -> (parts: [ListedPart], revision: UInt64)? {
+    ) async throws(DriveError) -> (parts: [ListedPart], revision: UInt64)? {
         var parts: [ListedPart] = []
-        do throws(AccessFault) {
+        do throws(AccessError) {
             while true {
                 let page = try await self.drives.bytes.listParts(
                     of: name.id, in: name.bucket, after: parts.last?.number, deadline: deadline)
@@ -269,7 +269,7 @@ package struct FileUploads: Sendable {
 
     private func sum(
         of name: UploadName, _ upload: FileUpload, deadline: Instant
-    ) async throws(DriveFault) -> Sum {
+    ) async throws(DriveError) -> Sum {
         // If another edge has completed it, the group returns the file.
         let (parts, revision) = try await self.parts(of: name, deadline: deadline) ?? ([], 0)
         var table = PartTable()
@@ -279,15 +279,15 @@ package struct FileUploads: Sendable {
             guard table.append(part.number, sizeBytes: part.size) else {
                 throw .access(.broken("the chunks of \(name) are out of order"))
             }
-            tags.update(Hex.decode(part.entityTag.text) ?? [])
+            tags.update(Hex.decode(part.etag.text) ?? [])
             blocks = part.sha256.flatMap { hash in blocks.map { $0 + hash } }
         }
         let tag = "\(Hex.encode(tags.finish()))-\(parts.count)"
-        guard let entityTag = EntityTag(tag) else {
+        guard let etag = ObjectETag(tag) else {
             throw .access(.broken("\(tag) is no entity tag"))
         }
         return Sum(
-            parts: table, revision: revision, entityTag: entityTag,
+            parts: table, revision: revision, etag: etag,
             contentHash: blocks.map { SHA256.hash($0) },
             checksums: ObjectChecksum.crc32(ofParts: parts).map { [$0] } ?? [])
     }

@@ -49,7 +49,7 @@ struct FolderWalk {
     }
 
     /// The next entries; none at the end. Throws if a folder is gone, or the right to see it: the rest is not everything.
-    mutating func next(deadline: Instant) async throws(DriveFault) -> [Entry] {
+    mutating func next(deadline: Instant) async throws(DriveError) -> [Entry] {
         if let top = self.top.take() { return [top] }
         while let place = self.places.popLast() {
             // Folders that are moved during the walk can make its paths longer than any in a drive.

@@ -29,11 +29,11 @@ package struct SignedRequests: Sendable {
     ///   - drive: the one that the path addresses.
     package func sign(
         _ method: String, _ path: String, query: String = "", in drive: BucketName,
-        for session: PersonSession, lifetime: Duration, deadline: Instant
-    ) async throws(DriveFault) -> String {
+        for session: UserSession, lifetime: Duration, deadline: Instant
+    ) async throws(DriveError) -> String {
         let end = (self.drives.environment.wallClock + lifetime).seconds
         let id = Base64.encodeForURL(session.token.sha256)
-        let terms = "user=\(session.person)&session=\(id)&until=\(end)"
+        let terms = "user=\(session.user)&session=\(id)&until=\(end)"
         let target = "\(path)?\(query.isEmpty ? terms : "\(query)&\(terms)")"
         let proof = try await self.proof(of: "\(method) \(target)", in: drive, deadline)
         return target + Self.mark + Base64.encodeForURL(proof)
@@ -46,8 +46,8 @@ package struct SignedRequests: Sendable {
     /// - Returns: The session that the URL names, or `nil` if the URL is unsigned, expired or forged.
     package func session(
         signing method: String, _ target: String, deadline: Instant,
-        drive: (PersonName) -> BucketName?
-    ) async throws(DriveFault) -> (user: PersonName, token: SessionToken)? {
+        drive: (UserName) -> BucketName?
+    ) async throws(DriveError) -> (user: UserName, token: SessionToken)? {
         guard let place = target.lastIndex(of: "&"), target[place...].hasPrefix(Self.mark) else {
             return nil
         }
@@ -61,13 +61,13 @@ package struct SignedRequests: Sendable {
             query.split(separator: "&").last { $0.hasPrefix(name + "=") }
                 .map { String($0.dropFirst(name.utf8.count + 1)) }
         }
-        guard let user = parameter("user").flatMap({ PersonName($0) }), let drive = drive(user),
+        guard let user = parameter("user").flatMap({ UserName($0) }), let drive = drive(user),
             let id = parameter("session").flatMap({ Base64.decodeForURL($0) }),
             let token = SessionToken(sha256: id),
             let end = parameter("until").flatMap({ Int64($0) }),
             end > self.drives.environment.wallClock.seconds
         else { return nil }
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let expected = try await self.proof(of: "\(method) \(text)", in: drive, deadline)
             return ConstantTime.equal(proof, expected) ? (user, token) : nil
         } catch {
@@ -78,7 +78,7 @@ package struct SignedRequests: Sendable {
 
     private func proof(
         of text: String, in drive: BucketName, _ deadline: Instant
-    ) async throws(DriveFault) -> [UInt8] {
+    ) async throws(DriveError) -> [UInt8] {
         try await self.drives.open(drive, deadline: deadline)
             .proof(of: Array(text.utf8), for: Self.purpose)
     }

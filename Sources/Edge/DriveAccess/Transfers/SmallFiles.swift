@@ -5,7 +5,7 @@ import Primitives
 
 /// Reads small files, many at a time, since each may need its stores.
 struct SmallFiles {
-    static let mostBytes: UInt64 = 64 << 10
+    static let maxBytes: UInt64 = 64 << 10
     static let together = 32
     private static let timeout: Duration = .seconds(30)
 
@@ -23,8 +23,8 @@ struct SmallFiles {
         self.subject = subject
     }
 
-    func open(_ object: FoundObject) async throws(DriveFault) -> ObjectReader {
-        do throws(AccessFault) {
+    func open(_ object: FoundObject) async throws(DriveError) -> ObjectReader {
+        do throws(AccessError) {
             return try await self.drives.bytes.read(
                 object, in: self.drive, on: self.loop, deadline: self.loop.now + Self.timeout)
         } catch { throw .access(error) }
@@ -33,7 +33,7 @@ struct SmallFiles {
     /// The entries with the bytes of their files; nil for folders and large files.
     func reading(
         _ entries: [FolderWalk.Entry]
-    ) async throws(DriveFault) -> [(entry: FolderWalk.Entry, content: [UInt8]?)] {
+    ) async throws(DriveError) -> [(entry: FolderWalk.Entry, content: [UInt8]?)] {
         let sources = entries.map { entry in
             entry.object.map { ZipDownload.Source.object($0) } ?? .none
         }
@@ -44,21 +44,21 @@ struct SmallFiles {
     /// The bytes of the small files among these, by their places.
     func read(
         _ sources: [ZipDownload.Source], at places: Range<Int>
-    ) async throws(DriveFault) -> [Int: [UInt8]] {
+    ) async throws(DriveError) -> [Int: [UInt8]] {
         var contents: [Int: [UInt8]] = [:]
-        var failure: DriveFault?
-        func take(_ place: Int, _ result: Result<[UInt8], DriveFault>) {
+        var failure: DriveError?
+        func take(_ place: Int, _ result: Result<[UInt8], DriveError>) {
             switch result {
             case .success(let bytes): contents[place] = bytes
-            case .failure(let fault): failure = failure ?? fault
+            case .failure(let error): failure = failure ?? error
             }
         }
-        await withTaskGroup(of: (Int, Result<[UInt8], DriveFault>).self) { group in
+        await withTaskGroup(of: (Int, Result<[UInt8], DriveError>).self) { group in
             var running = 0
             for place in places {
                 let source = sources[place]
                 if case .none = source { continue }
-                if case .object(let object) = source, object.head.size > Self.mostBytes {
+                if case .object(let object) = source, object.head.size > Self.maxBytes {
                     continue
                 }
                 if running == Self.together, let (place, result) = await group.next() {
@@ -74,7 +74,7 @@ struct SmallFiles {
         return contents
     }
 
-    private func object(of source: ZipDownload.Source) async throws(DriveFault) -> FoundObject {
+    private func object(of source: ZipDownload.Source) async throws(DriveError) -> FoundObject {
         switch source {
         case .object(let object): return object
         case .version(let path, let version):
@@ -89,11 +89,11 @@ struct SmallFiles {
         throw .access(.broken("a folder has no bytes"))
     }
 
-    private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], DriveFault> {
-        do throws(DriveFault) {
+    private func read(_ source: ZipDownload.Source) async -> Result<[UInt8], DriveError> {
+        do throws(DriveError) {
             let reader = try await self.open(try await self.object(of: source))
             var bytes: [UInt8] = []
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 while let next = try await reader.next() { bytes += next }
             } catch { throw .access(error) }
             return .success(bytes)

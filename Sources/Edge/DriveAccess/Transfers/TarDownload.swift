@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -38,7 +38,7 @@ package final class TarDownload {
     }
 
     /// The next bytes; nil at the end.
-    package func next() async throws(DriveFault) -> ArraySlice<UInt8>? {
+    package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
         while true {
             if let open = self.open {
                 if !self.piece.isEmpty { return self.takePiece() }
@@ -70,7 +70,7 @@ package final class TarDownload {
 
     private func append(
         _ entry: FolderWalk.Entry, _ content: [UInt8]?
-    ) async throws(DriveFault) {
+    ) async throws(DriveError) {
         var header = ArchiveEntry(of: entry)
         if entry.item.file?.details.isSymbolicLink == true, let content {
             header.kind = .symbolicLink(target: String(decoding: content, as: UTF8.self))
@@ -89,8 +89,8 @@ package final class TarDownload {
         }
     }
 
-    private func read(_ reader: ObjectReader) async throws(DriveFault) -> ArraySlice<UInt8>? {
-        do throws(AccessFault) { return try await reader.next() } catch { throw .access(error) }
+    private func read(_ reader: ObjectReader) async throws(DriveError) -> ArraySlice<UInt8>? {
+        do throws(AccessError) { return try await reader.next() } catch { throw .access(error) }
     }
 }
 

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -12,15 +12,15 @@ package struct TarUpload: Sendable {
         package var files = 0
         package var folders = 0
         package var bytes: UInt64 = 0
-        /// What a drive can't have, or wouldn't take. At most `mostFailures`.
+        /// What a drive can't have, or wouldn't take. At most `maxFailures`.
         package var failures: [Failure] = []
         package var failureCount = 0
 
-        static let mostFailures = 1_000
+        static let maxFailures = 1_000
 
         mutating func add(_ path: String, _ reason: Reason) {
             self.failureCount += 1
-            guard self.failures.count < Self.mostFailures else { return }
+            guard self.failures.count < Self.maxFailures else { return }
             self.failures.append(Failure(path: path, reason: reason))
         }
     }
@@ -37,12 +37,12 @@ package struct TarUpload: Sendable {
         case skipped(TarReader.SkipReason)
         /// A drive takes the names for the same. What the file had before is kept as a version.
         case replaced(ItemName)
-        case fault(DriveFault)
+        case error(DriveError)
     }
 
     /// Why the rest of an archive was not read. The files before are stored.
-    package enum Fault: Error, Equatable, Sendable {
-        case body(BodyFault)
+    package enum ArchiveError: Error, Equatable, Sendable {
+        case body(BodyError)
         case malformed(String)
     }
 
@@ -67,9 +67,9 @@ package struct TarUpload: Sendable {
         self.loop = loop
     }
 
-    package func run(_ source: any BodySource) async -> (Report, Fault?) {
+    package func run(_ source: any BodySource) async -> (Report, ArchiveError?) {
         var report = Report()
-        var fault: Fault?
+        var failure: ArchiveError?
         let body = BlockBody(source)
         await withTaskGroup(of: [Stored].self) { group in
             var running = 0
@@ -97,7 +97,7 @@ package struct TarUpload: Sendable {
                 batch = Batch(files: FileBatch(for: self.drives))
                 await begin { await self.store(full) }
             }
-            do throws(Fault) {
+            do throws(ArchiveError) {
                 var reader = TarReader()
                 while let entry = try await self.nextEntry(of: body, &reader, &report) {
                     let key = FoldedName.of(entry.path)
@@ -109,7 +109,7 @@ package struct TarUpload: Sendable {
                     if entry.kind == .file, entry.sizeBytes > FileBatch.largestFileBytes {
                         let part = BodyPart(body, entry.sizeBytes)
                         record([await self.store(entry, part)])
-                        if let fault = part.fault { throw .body(fault) }
+                        if let failure = part.error { throw .body(failure) }
                         try await body.skip(part.leftBytes)
                     } else {
                         var bytes = try await body.read(Int(entry.sizeBytes))
@@ -128,11 +128,11 @@ package struct TarUpload: Sendable {
                     }
                     try await body.skip(Self.padding(after: entry.sizeBytes))
                 }
-            } catch { fault = error }
+            } catch { failure = error }
             await beginBatch()
             await wait(untilRunning: 0)
         }
-        return (report, fault)
+        return (report, failure)
     }
 
     private static func padding(after sizeBytes: UInt64) -> UInt64 {
@@ -142,12 +142,12 @@ package struct TarUpload: Sendable {
     /// Nil at the end of the archive.
     private func nextEntry(
         of body: BlockBody, _ reader: inout TarReader, _ report: inout Report
-    ) async throws(Fault) -> ArchiveEntry? {
+    ) async throws(ArchiveError) -> ArchiveEntry? {
         while true {
             let block = try await body.read(TarWriter.blockBytes)
             let step: TarReader.Step
-            do throws(TarReader.Fault) { step = try reader.read(header: block) } catch {
-                throw Fault(error)
+            do throws(TarReader.Failure) { step = try reader.read(header: block) } catch {
+                throw ArchiveError(error)
             }
             switch step {
             case .next: continue
@@ -158,8 +158,8 @@ package struct TarUpload: Sendable {
             case .readDetails(let count):
                 let details = try await body.read(count)
                 try await body.skip(Self.padding(after: UInt64(count)))
-                do throws(TarReader.Fault) { try reader.read(details: details) } catch {
-                    throw Fault(error)
+                do throws(TarReader.Failure) { try reader.read(details: details) } catch {
+                    throw ArchiveError(error)
                 }
             case .skip(let path, let size, let reason):
                 report.add(path, .skipped(reason))
@@ -171,21 +171,21 @@ package struct TarUpload: Sendable {
 
     struct Stored: Sendable {
         let entry: ArchiveEntry
-        let fault: Reason?
+        let error: Reason?
     }
 
     private func store(_ entry: ArchiveEntry, _ body: any BodySource) async -> Stored {
         guard let path = self.path(of: entry) else {
-            return Stored(entry: entry, fault: .impossible)
+            return Stored(entry: entry, error: .impossible)
         }
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let deadline = self.loop.now + Self.stepTimeout
             let subject = try await self.subject.current(deadline: deadline)
             guard entry.kind != .folder else {
                 _ = try await self.drives.change(
                     CreateFolder(path, in: self.drive, by: subject, makesFolders: true),
                     deadline: deadline)
-                return Stored(entry: entry, fault: nil)
+                return Stored(entry: entry, error: nil)
             }
             var upload = DriveAccess.Upload(to: path, in: self.drive, by: subject)
             upload.makesFolders = true
@@ -194,8 +194,8 @@ package struct TarUpload: Sendable {
             let stored = try await self.drives.store(
                 body, upload, on: self.loop, deadline: deadline)
             let isOther = stored.item.name != path.names.last
-            return Stored(entry: entry, fault: isOther ? .replaced(stored.item.name) : nil)
-        } catch { return Stored(entry: entry, fault: .fault(error)) }
+            return Stored(entry: entry, error: isOther ? .replaced(stored.item.name) : nil)
+        } catch { return Stored(entry: entry, error: .error(error)) }
     }
 
     /// Small files that one command stores.
@@ -215,7 +215,7 @@ package struct TarUpload: Sendable {
     }
 
     private func store(_ batch: Batch) async -> [Stored] {
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let outcomes = try await self.drives.store(
                 batch.files, in: self.drive, by: self.subject, on: self.loop,
                 deadline: self.loop.now + Self.stepTimeout)
@@ -224,11 +224,11 @@ package struct TarUpload: Sendable {
                 switch outcome {
                 case .success(let name):
                     let isOther = name != file.path.names.last
-                    return Stored(entry: entry, fault: isOther ? .replaced(name) : nil)
-                case .failure(let fault): return Stored(entry: entry, fault: .fault(fault))
+                    return Stored(entry: entry, error: isOther ? .replaced(name) : nil)
+                case .failure(let failure): return Stored(entry: entry, error: .error(failure))
                 }
             }
-        } catch { return batch.entries.map { Stored(entry: $0, fault: .fault(error)) } }
+        } catch { return batch.entries.map { Stored(entry: $0, error: .error(error)) } }
     }
 
     /// Nil if a drive can't have it.
@@ -259,7 +259,7 @@ extension TarUpload.Report {
     }
 
     private mutating func add(_ stored: TarUpload.Stored) {
-        if let fault = stored.fault { return self.add(stored.entry.path, fault) }
+        if let error = stored.error { return self.add(stored.entry.path, error) }
         if stored.entry.kind == .folder {
             self.folders += 1
         } else {
@@ -269,9 +269,9 @@ extension TarUpload.Report {
     }
 }
 
-extension TarUpload.Fault {
-    fileprivate init(_ fault: TarReader.Fault) {
-        switch fault {
+extension TarUpload.ArchiveError {
+    fileprivate init(_ error: TarReader.Failure) {
+        switch error {
         case .malformed(let reason): self = .malformed(reason)
         }
     }
@@ -290,7 +290,7 @@ private final class BlockBody {
     init(_ source: any BodySource) { self.source = source }
 
     /// At least one byte, and at most `limit`; none at the end.
-    func next(upTo limit: Int) async throws(BodyFault) -> ArraySlice<UInt8> {
+    func next(upTo limit: Int) async throws(BodyError) -> ArraySlice<UInt8> {
         if self.start == self.buffer.count {
             self.buffer = try await self.source.next(upTo: Self.pieceBytes)
             self.start = 0
@@ -300,24 +300,24 @@ private final class BlockBody {
         return part
     }
 
-    func read(_ count: Int) async throws(TarUpload.Fault) -> [UInt8] {
+    func read(_ count: Int) async throws(TarUpload.ArchiveError) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count)
         while bytes.count < count { bytes += try await self.some(upTo: count - bytes.count) }
         return bytes
     }
 
-    func skip(_ count: UInt64) async throws(TarUpload.Fault) {
+    func skip(_ count: UInt64) async throws(TarUpload.ArchiveError) {
         var left = count
         while left > 0 { left -= UInt64(try await self.some(upTo: Int(clamping: left)).count) }
     }
 
     /// Throws if more than zeros follow the end of the archive, as in two concatenated archives.
-    func checkPadding() async throws(TarUpload.Fault) {
+    func checkPadding() async throws(TarUpload.ArchiveError) {
         var count = 0
         while count < Self.maxPaddingBytes {
             let part: ArraySlice<UInt8>
-            do throws(BodyFault) { part = try await self.next(upTo: Self.pieceBytes) } catch {
+            do throws(BodyError) { part = try await self.next(upTo: Self.pieceBytes) } catch {
                 throw .body(error)
             }
             if part.isEmpty { return }
@@ -327,9 +327,9 @@ private final class BlockBody {
         throw .malformed("more data follows the end of the archive")
     }
 
-    private func some(upTo limit: Int) async throws(TarUpload.Fault) -> ArraySlice<UInt8> {
+    private func some(upTo limit: Int) async throws(TarUpload.ArchiveError) -> ArraySlice<UInt8> {
         let part: ArraySlice<UInt8>
-        do throws(BodyFault) { part = try await self.next(upTo: limit) } catch {
+        do throws(BodyError) { part = try await self.next(upTo: limit) } catch {
             throw .body(error)
         }
         guard !part.isEmpty else { throw .malformed("the archive ends in the middle") }
@@ -341,21 +341,21 @@ private final class BlockBody {
 private final class BodyPart: BodySource {
     private let body: BlockBody
     private(set) var leftBytes: UInt64
-    private(set) var fault: BodyFault?
+    private(set) var error: BodyError?
 
     init(_ body: BlockBody, _ sizeBytes: UInt64) {
         self.body = body
         self.leftBytes = sizeBytes
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         guard self.leftBytes > 0 else { return [] }
-        do throws(BodyFault) {
+        do throws(BodyError) {
             let part = try await self.body.next(upTo: min(limit, Int(clamping: self.leftBytes)))
             self.leftBytes -= UInt64(part.count)
             return Array(part)
         } catch {
-            self.fault = error
+            self.error = error
             throw error
         }
     }

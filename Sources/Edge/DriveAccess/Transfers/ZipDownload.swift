@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import IORuntime
 import ObjectAccess
 import Primitives
@@ -8,7 +8,7 @@ import Primitives
 /// a download that was cut, at any edge.
 package final class ZipDownload {
     /// The list of files is kept in memory.
-    package static let mostFiles = 200_000
+    package static let maxFiles = 200_000
     /// The most bytes that the paths of all files may have together.
     private static let maxPathBytes = 32 << 20
     private static let stepTimeout: Duration = .seconds(30)
@@ -52,12 +52,12 @@ package final class ZipDownload {
 
     package var sizeBytes: UInt64 { self.layout.sizeBytes }
 
-    /// Lists everything that is in the folder. Nil if there are more than `mostFiles`, or if
+    /// Lists everything that is in the folder. Nil if there are more than `maxFiles`, or if
     /// their paths exceed `maxPathBytes`.
     package static func prepare(
         _ folder: LocatedItem, named name: String, in drive: BucketName, for subject: Subject,
         _ drives: DriveAccess, on loop: any EventLoop
-    ) async throws(DriveFault) -> ZipDownload? {
+    ) async throws(DriveError) -> ZipDownload? {
         var layout = ZipLayout()
         var sources: [Source] = []
         var pathBytes = 0
@@ -69,7 +69,7 @@ package final class ZipDownload {
             let entries = try await walk.next(deadline: loop.now + Self.stepTimeout)
             if entries.isEmpty { return ZipDownload(layout, sources, files) }
             pathBytes += entries.reduce(0) { $0 + $1.path.utf8.count }
-            guard sources.count + entries.count <= Self.mostFiles, pathBytes <= Self.maxPathBytes
+            guard sources.count + entries.count <= Self.maxFiles, pathBytes <= Self.maxPathBytes
             else { return nil }
             for entry in entries {
                 var header = ArchiveEntry(of: entry)
@@ -87,12 +87,12 @@ package final class ZipDownload {
     /// Drives keep it for what is stored now. Files from before are read.
     private static func crc32(
         of object: FoundObject, _ files: SmallFiles
-    ) async throws(DriveFault) -> UInt32 {
+    ) async throws(DriveError) -> UInt32 {
         let known = object.head.checksums.first { $0.algorithm == .crc32 && $0.partCount == 0 }
         if let known { return known.value.reduce(0) { $0 << 8 | UInt32($1) } }
         let reader = try await files.open(object)
         var sum: UInt32 = 0
-        do throws(AccessFault) {
+        do throws(AccessError) {
             while let bytes = try await reader.next() {
                 sum = bytes.withUnsafeBytes { CRC32.of($0, after: sum) }
             }
@@ -107,7 +107,7 @@ package final class ZipDownload {
     }
 
     /// The next bytes; nil at the end.
-    package func next() async throws(DriveFault) -> ArraySlice<UInt8>? {
+    package func next() async throws(DriveError) -> ArraySlice<UInt8>? {
         while !self.range.isEmpty {
             let start = self.range.lowerBound
             guard start < self.layout.directoryStart else {
@@ -143,8 +143,8 @@ package final class ZipDownload {
 
     private func read(
         _ place: Int, _ content: Range<UInt64>
-    ) async throws(DriveFault) -> ArraySlice<UInt8>? {
-        if content.upperBound - content.lowerBound <= SmallFiles.mostBytes {
+    ) async throws(DriveError) -> ArraySlice<UInt8>? {
+        if content.upperBound - content.lowerBound <= SmallFiles.maxBytes {
             return try await self.readSmall(place, content)
         }
         if self.open == nil {
@@ -158,7 +158,7 @@ package final class ZipDownload {
             self.open = reader
         }
         let bytes: ArraySlice<UInt8>?
-        do throws(AccessFault) { bytes = try await self.open?.next() } catch {
+        do throws(AccessError) { bytes = try await self.open?.next() } catch {
             throw .access(error)
         }
         guard let bytes else { throw .access(.broken("a file is shorter than it should be")) }
@@ -169,7 +169,7 @@ package final class ZipDownload {
 
     private func readSmall(
         _ place: Int, _ content: Range<UInt64>
-    ) async throws(DriveFault) -> ArraySlice<UInt8>? {
+    ) async throws(DriveError) -> ArraySlice<UInt8>? {
         if self.ready[place] == nil {
             let places = place..<min(place + SmallFiles.together, self.sources.count)
             self.ready = try await self.files.read(self.sources, at: places)

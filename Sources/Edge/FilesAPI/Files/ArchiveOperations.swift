@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -12,11 +12,11 @@ enum ArchiveOperations {
     static func get(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
-        guard found.place.isPresent else { throw Problem(DriveFault.refused(.noSuchItem)) }
+        guard found.place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
         guard found.item.isFolder else {
             throw Problem(
                 .conflict, "wrong-kind",
@@ -29,7 +29,7 @@ enum ArchiveOperations {
             throw .invalid("format", "format must be zip or tar")
         }
         let statesHashes = try request.flag("hashes")
-        try await solving { () throws(Refusal) in
+        try await mappingErrors { () throws(Refusal) in
             if format == "zip" {
                 try await FolderResponse.serveZip(
                     of: place, in: drive, for: subject, request.drives, to: request.exchange)
@@ -54,7 +54,7 @@ enum ArchiveOperations {
         case .replaced(let name):
             "A drive takes this name for the same as \(name). That file has these bytes now, and its own "
                 + "are kept as a version"
-        case .fault(let fault): Problem(fault).detail
+        case .error(let error): Problem(error).detail
         }
     }
 
@@ -62,7 +62,7 @@ enum ArchiveOperations {
     static func put(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
-        try await request.carryOut(as: .editor, on: file) { () throws(DriveFault) in
+        try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
             let room = RoomQuery(for: 0, at: file.path, in: file.drive, by: subject)
             if let refusal = try await request.drives.ask(
                 room, deadline: request.exchange.deadline
@@ -72,14 +72,14 @@ enum ArchiveOperations {
         }
         request.drives.requireWritePermission(at: file.path, in: file.drive, for: subject)
         let body = ExchangeBody(request.exchange)
-        let (report, fault) = await TarUpload(
+        let (report, error) = await TarUpload(
             into: file.path, of: file.drive, by: subject, request.drives,
             on: request.exchange.loop
         ).run(body)
-        if fault == .body(.revoked) { throw Problem(Refusal(of: BodyFault.revoked)) }
-        if let fault, report.files == 0, report.folders == 0 {
-            switch fault {
-            case .body(let fault): throw Problem(body.refusal ?? Refusal(of: fault))
+        if error == .body(.revoked) { throw Problem(Refusal(of: BodyError.revoked)) }
+        if let error, report.files == 0, report.folders == 0 {
+            switch error {
+            case .body(let error): throw Problem(body.refusal ?? Refusal(of: error))
             case .malformed(let reason):
                 throw .invalid("body", "The archive can't be read: \(reason)")
             }
@@ -90,9 +90,9 @@ enum ArchiveOperations {
                 Member("detail", .text(self.detail(of: failure.reason))),
             ])
         }
-        if let fault {
+        if let error {
             let reason =
-                switch fault {
+                switch error {
                 case .body: "it has not come"
                 case .malformed(let reason): reason
                 }
@@ -108,7 +108,7 @@ enum ArchiveOperations {
                 Member("files", .integer(report.files)),
                 Member("folders", .integer(report.folders)),
                 Member("bytes", .size(report.bytes)),
-                Member("failed", .integer(report.failureCount + (fault == nil ? 0 : 1))),
+                Member("failed", .integer(report.failureCount + (error == nil ? 0 : 1))),
                 Member("failures", .array(failures)),
             ]))
     }

@@ -1,14 +1,14 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What people did in a drive, for those who manage it, and what was done to an account, for administrators too.
+/// What users did in a drive, for those who manage it, and what was done to an account, for administrators too.
 enum AuditOperations {
     /// Most lines are about files, so a request for the others may look at several pages.
-    private static let mostPages = 20
+    private static let maxPages = 20
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let drive = try DriveOperations.drive(request)
@@ -29,10 +29,10 @@ enum AuditOperations {
         }
         let limit = try request.number("limit", in: 1...CatalogLimits.listPage, else: 100)
         var entries: [AuditEntry] = []
-        for _ in 0..<(isAboutAccount ? Self.mostPages : 1) {
+        for _ in 0..<(isAboutAccount ? Self.maxPages : 1) {
             let query = AuditQuery(
                 of: drive, for: subject, after: place, limit: limit - entries.count)
-            let page = try await solving { () throws(DriveFault) in
+            let page = try await mappingErrors { () throws(DriveError) in
                 try await request.drives.ask(query, deadline: request.exchange.deadline)
             }
             entries += page.entries.filter { !isAboutAccount || $0.item == nil }
@@ -59,9 +59,9 @@ enum AuditOperations {
     /// The account whose log an administrator may see, without what is about files; nil for others.
     private static func account(
         of drive: BucketName, _ request: FilesRequest
-    ) throws(Problem) -> PersonName? {
+    ) throws(Problem) -> UserName? {
         guard request.signedIn?.actsAsAdministrator == true else { return nil }
-        return PersonName(drive.text)
+        return UserName(drive.text)
     }
 
     private static func describe(_ entry: AuditEntry, in drive: BucketName) -> JSONValue {
@@ -70,7 +70,7 @@ enum AuditOperations {
         return .object([
             Member("time", .text(ISOTime.text(entry.time))),
             Member("action", .text("\(entry.action)")),
-            Member("username", .text(entry.person.text)),
+            Member("username", .text(entry.user.text)),
             Member("name", .text(name)),
             Member("changes", .array(changes.map { .text($0.rawValue) })),
             Member(

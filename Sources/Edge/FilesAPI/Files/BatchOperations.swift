@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,7 +8,7 @@ import Primitives
 
 /// Many changes in one request, so that a client needn't wait for the answer to each.
 enum BatchOperations {
-    private static let mostChanges = 1_000
+    private static let maxChanges = 1_000
     private static let documentLimitBytes = 4 << 20
     /// For each item that is restored.
     private static let restoreTimeout: Duration = .seconds(30)
@@ -35,7 +35,7 @@ enum BatchOperations {
     /// Each change succeeds or fails by itself. If one of them makes no sense, none is made.
     static func run(_ request: FilesRequest) async throws(Problem) {
         let document = try await request.document(limitBytes: Self.documentLimitBytes)
-        guard let values = try document.list("changes", limit: Self.mostChanges) else {
+        guard let values = try document.list("changes", limit: Self.maxChanges) else {
             throw .invalid("changes", "changes is missing")
         }
         var changes: [Change] = []
@@ -45,8 +45,8 @@ enum BatchOperations {
         let results = zip(changes, outcomes).map { (change, outcome) -> JSONValue in
             switch outcome {
             case .success(let file): .object(self.describe(file, in: change.item.drive))
-            case .failure(let fault):
-                .object([Member("problem", Problem(fault).value(request.exchange.id))])
+            case .failure(let error):
+                .object([Member("problem", Problem(error).value(request.exchange.id))])
             }
         }
         await request.respond(.ok, .object([Member("results", .array(results))]))
@@ -101,7 +101,7 @@ enum BatchOperations {
     /// - Returns: the file as it is then, or why it stays as it was, for each change.
     private static func carryOut(
         _ changes: [Change], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async -> [Result<LocatedItem, DriveFault>] {
+    ) async -> [Result<LocatedItem, DriveError>] {
         var runs: [[Int]] = []
         for (index, change) in changes.enumerated() {
             let first = change.isRestore ? 0 : max(0, runs.count - 1)
@@ -111,14 +111,14 @@ enum BatchOperations {
                 runs.append([index])
             }
         }
-        var outcomes: [(Int, Result<LocatedItem, DriveFault>)] = []
+        var outcomes: [(Int, Result<LocatedItem, DriveError>)] = []
         for run in runs {
-            let results: [Result<LocatedItem, DriveFault>]
+            let results: [Result<LocatedItem, DriveError>]
             if changes[run[0]].isRestore {
                 results = await self.restore(
                     run.map { changes[$0].item }, drives, for: subject, by: deadline)
             } else {
-                results = await DriveAccess.concurrently(run) { (index) async throws(DriveFault) in
+                results = await DriveAccess.concurrently(run) { (index) async throws(DriveError) in
                     try await self.carryOut(changes[index], drives, for: subject, by: deadline)
                 }
             }
@@ -129,7 +129,7 @@ enum BatchOperations {
 
     private static func restore(
         _ items: [DriveItem], _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async -> [Result<LocatedItem, DriveFault>] {
+    ) async -> [Result<LocatedItem, DriveError>] {
         var results = await drives.find(items, for: subject, deadline: deadline)
         var indices: [Int] = []
         var found: [(place: LocatedItem, drive: BucketName)] = []
@@ -145,7 +145,7 @@ enum BatchOperations {
 
     private static func carryOut(
         _ change: Change, _ drives: DriveAccess, for subject: Subject, by deadline: Instant
-    ) async throws(DriveFault) -> LocatedItem {
+    ) async throws(DriveError) -> LocatedItem {
         let (path, drive) = (ItemPath(from: change.item.number), change.item.drive)
         switch change.action {
         case .delete:
@@ -159,7 +159,7 @@ enum BatchOperations {
                 MoveItem(path, to: target, in: drive, by: subject, replaces: replaces),
                 deadline: deadline)
         case .copy(let target, let replaces):
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 return try await drives.change(
                     CopyFile(
                         path, to: target, in: drive, by: subject,

@@ -1,6 +1,6 @@
 import Catalog
 import ClusterClient
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -18,7 +18,7 @@ enum ChangeOperations {
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let subject = try request.subject
-        var folder = FileReference(subject.person.drive, ItemPath())
+        var folder = FileReference(subject.user.drive, ItemPath())
         if let id = request.parameter("folder") {
             folder = try FileReference(id: id, field: "folder")
         }
@@ -66,7 +66,7 @@ enum ChangeOperations {
             for: subject,
             start: cursor.places, limit: limit)
         let deadline = request.exchange.loop.now + .seconds(10)
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(query, deadline: deadline)
         }
     }
@@ -80,13 +80,13 @@ enum ChangeOperations {
         let watchers = request.drives.bytes.driveWatchers
         let watch: DriveWatch
         // Begins before the look, so that nothing is missed in between.
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             // The user's own drive reports the revocation of their credentials.
             watch = try await watchers.watch(
-                [folder.drive, subject.person.drive], deadline: deadline)
+                [folder.drive, subject.user.drive], deadline: deadline)
         } catch { throw Problem(Refusal(of: error)) }
         let found: FoundItem
-        do throws(DriveFault) {
+        do throws(DriveError) {
             found = try await request.drives.find(
                 folder.path, in: folder.drive, for: subject, deadline: deadline)
         } catch {
@@ -158,13 +158,13 @@ private struct ChangeCursor {
     init?(text: String) {
         guard let bytes = Base64.decodeForURL(text) else { return nil }
         var reader = ByteReader(bytes)
-        do throws(FormatFault) {
+        do throws(FormatError) {
             guard try reader.read(UInt8.self) == 2 else { return nil }
             self.life = Timestamp(milliseconds: try reader.read())
             self.since = VersionID(rawValue: try reader.read())
             self.places = try reader.readArray(
                 field: "places", limit: CatalogLimits.itemDepth
-            ) { (reader) throws(FormatFault) in try ChangePlace(from: &reader) }
+            ) { (reader) throws(FormatError) in try ChangePlace(from: &reader) }
             try reader.finish()
         } catch { return nil }
     }

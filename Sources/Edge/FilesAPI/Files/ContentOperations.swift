@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -12,12 +12,12 @@ enum ContentOperations {
         let file = try FileReference(path: request.captures, field: "path")
         let subject = try request.subject
         let version = try request.parameter("version_id").map(VersionOperations.id)
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, version: version, in: file.drive, for: subject, withBytes: true,
                 deadline: request.exchange.deadline)
         }
-        guard found.place.isPresent else { throw Problem(DriveFault.refused(.noSuchItem)) }
+        guard found.place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
         guard !found.item.isFolder else {
             throw Problem(
                 .conflict, "wrong-kind",
@@ -25,7 +25,7 @@ enum ContentOperations {
                     + "/children lists it")
         }
         let isDownload = try request.flag("download")
-        try await solving { () throws(Refusal) in
+        try await mappingErrors { () throws(Refusal) in
             try await FileResponse.serve(
                 found, in: file.drive, for: subject, of: request.drives, to: request.exchange,
                 isDownload: isDownload)
@@ -42,10 +42,10 @@ enum ContentOperations {
         upload.precondition = try request.precondition()
         let head = request.exchange.head
         // RFC 9110 §14.5: the body is a part, and must not replace the whole file.
-        guard !head.fields.contains("content-range") else {
+        guard !head.headers.contains("content-range") else {
             throw .invalid("Content-Range", "Send the whole file, or use /v1/uploads")
         }
-        let options = try await solving { () throws(Refusal) in try PutOptions(head) }
+        let options = try await mappingErrors { () throws(Refusal) in try PutOptions(head) }
         upload.stated = options.stated
         // curl sends this type for every body.
         if options.attributes.contentType != "application/x-www-form-urlencoded" {
@@ -62,7 +62,7 @@ enum ContentOperations {
         }
         let body = ExchangeBody(request.exchange)
         let stored: LocatedItem
-        do throws(DriveFault) {
+        do throws(DriveError) {
             stored = try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.exchange.deadline)
         } catch {

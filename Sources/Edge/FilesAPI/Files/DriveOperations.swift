@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -7,22 +7,22 @@ import ObjectAccess
 import Primitives
 
 enum DriveOperations {
-    /// The drive that a parameter names; by default the person's own.
+    /// The drive that a parameter names; by default the user's own.
     static func drive(_ request: FilesRequest) throws(Problem) -> BucketName {
-        guard let text = request.parameter("drive") else { return try request.person.drive }
+        guard let text = request.parameter("drive") else { return try request.user.drive }
         guard let drive = BucketName(text) else {
             throw .invalid("drive", "This is no name of a drive")
         }
         return drive
     }
 
-    /// The person's own drive, those of their teams, and those that are shared with them as a whole.
+    /// The user's own drive, those of their teams, and those that are shared with them as a whole.
     static func drives(_ request: FilesRequest) async throws(Problem) -> [BucketName] {
         let subject = try request.subject
-        var drives = [subject.person.drive]
+        var drives = [subject.user.drive]
         for team in subject.teams {
             let owned: [Bucket]
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 owned = try await request.drives.bytes.buckets.listBuckets(
                     of: team.team.owner, deadline: request.exchange.deadline)
             } catch { throw Problem(Refusal(of: error)) }
@@ -42,33 +42,33 @@ enum DriveOperations {
         let subject = try request.subject
         var documents: [JSONValue] = []
         for drive in try await self.drives(request) {
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 let use = try await request.drives.ask(
                     DriveQuery(drive, for: subject), deadline: request.exchange.deadline)
                 documents.append(self.describe(use, drive))
             } catch {
-                // The person may have lost the right a moment ago, or see only a part of the drive.
+                // The user may have lost the right a moment ago, or see only a part of the drive.
                 guard case .refused = error else { throw Problem(error) }
             }
         }
         await request.respond(.ok, .object([Member("drives", .array(documents))]))
     }
 
-    /// What the drives of a person or team hold and may hold, for administrators. They see nothing of the files.
+    /// What the drives of a user or team hold and may hold, for administrators. They see nothing of the files.
     private static func list(
         ofOwner text: String, _ request: FilesRequest
     ) async throws(Problem) {
-        try PersonOperations.requireAdministrator(request)
-        guard let owner = PersonName(text) else {
-            throw .invalid("owner", "owner is no name of a person or a team")
+        try UserOperations.requireAdministrator(request)
+        guard let owner = UserName(text) else {
+            throw .invalid("owner", "owner is no name of a user or a team")
         }
         let deadline = request.exchange.deadline
-        let buckets = try await solving { () throws(AccessFault) in
+        let buckets = try await mappingErrors { () throws(AccessError) in
             try await request.drives.bytes.buckets.listBuckets(of: owner.owner, deadline: deadline)
         }
         var documents: [JSONValue] = []
         for drive in buckets where drive.isDrive {
-            let use = try await solving { () throws(DriveFault) in
+            let use = try await mappingErrors { () throws(DriveError) in
                 try await request.drives.ask(
                     DriveQuery(drive.name, for: Subject(owner)), deadline: deadline)
             }
@@ -79,7 +79,7 @@ enum DriveOperations {
 
     /// Sets how much the files of a drive may take.
     static func change(_ request: FilesRequest) async throws(Problem) {
-        try PersonOperations.requireAdministrator(request)
+        try UserOperations.requireAdministrator(request)
         guard let drive = BucketName(request.captures[0]) else {
             throw Problem(.notFound, "no-such-drive", "This is no name of a drive")
         }
@@ -88,7 +88,7 @@ enum DriveOperations {
             throw .invalid("quota_bytes", "quota_bytes is missing")
         }
         let quota = try document.number("quota_bytes")
-        try await solving { () throws(AccountFault) in
+        try await mappingErrors { () throws(AccountError) in
             try await request.accounts.setQuota(
                 quota, of: drive, by: request.right, deadline: request.exchange.deadline)
         }

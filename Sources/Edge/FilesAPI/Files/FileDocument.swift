@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import HTTPSyntax
 import ObjectAccess
 import Primitives
@@ -38,14 +38,14 @@ enum FileDocument {
             Member("parent_id", .text(self.id(upload.folder, in: drive))),
             Member("size", .size(upload.plan.sizeBytes)), Member("mime_type", .text(type)),
             Member("content_hash", .null), Member("owner", .text(folder.owner.text)),
-            Member("uploaded_by", .text(upload.person.text)), Member("status", .text("uploading")),
+            Member("uploaded_by", .text(upload.user.text)), Member("status", .text("uploading")),
             Member("created_at", begun), Member("updated_at", begun), Member("change", .text("0")),
             Member("role", .text("\(folder.role)")),
         ]
         return .object(members)
     }
 
-    /// A path begins with the name of the drive, or with the id of the topmost folder that the person may see.
+    /// A path begins with the name of the drive, or with the id of the topmost folder that the user may see.
     private static func path(
         of folders: [LocatedItem.Folder], from top: ItemNumber, in drive: BucketName
     ) -> String {

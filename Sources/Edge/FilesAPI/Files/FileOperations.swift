@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -42,7 +42,7 @@ enum FileOperations {
         _ file: FileReference, _ request: FilesRequest
     ) async throws(Problem) {
         let subject = try request.subject
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
@@ -58,8 +58,8 @@ enum FileOperations {
             extend(&members)
             document = .object(members)
         }
-        await request.respond(status, document) { fields in
-            if let tag = ETag(place.item.tag) { fields.add(etag: tag) }
+        await request.respond(status, document) { headers in
+            if let tag = ETag(place.item.tag) { headers.add(etag: tag) }
         }
     }
 
@@ -88,7 +88,7 @@ enum FileOperations {
         }
         let query = ChildrenQuery(
             of: folder.path, in: folder.drive, for: subject, after: after, limit: limit)
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(query, deadline: request.exchange.deadline)
         }
     }
@@ -127,7 +127,7 @@ enum FileOperations {
         _ status: Status, _ request: FilesRequest
     ) async throws(Problem) where Asked.Outcome == DriveOutcome {
         let place = try await request.carryOut(as: .editor, on: file, target ?? file) {
-            () throws(DriveFault) in
+            () throws(DriveError) in
             try await request.drives.change(command, deadline: request.exchange.deadline)
         }
         await self.respond(status, place, in: file.drive, request)
@@ -138,22 +138,22 @@ enum FileOperations {
         let source = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
         let document = try await request.document()
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 source.path, in: source.drive, for: subject, deadline: request.exchange.deadline)
         }
         // Only the trash brings back what was deleted.
-        guard found.place.isPresent else { throw Problem(DriveFault.refused(.noSuchItem)) }
+        guard found.place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
         let item = found.item
         let target: FileReference
         if try document.text("path") == nil, try document.text("parent_id") == nil {
             let text = try document.requiredText("name")
             guard let name = ItemName(text) else {
-                throw .invalid("name", ItemName.fault(in: text))
+                throw .invalid("name", ItemName.error(in: text))
             }
             target = FileReference(source.drive, ItemPath(from: .none, [name]))
         } else {
-            target = try FileReference(target: document, usualName: item.name)
+            target = try FileReference(target: document, defaultName: item.name)
         }
         guard target.drive == source.drive else {
             return try await self.move(source, item, to: target, document, request)
@@ -173,8 +173,8 @@ enum FileOperations {
         // Who can't take the item out of its folder would get a copy instead.
         let subject = try request.subject
         let folder = FileReference(source.drive, ItemPath(from: item.folder))
-        try await request.carryOut(as: .editor, on: folder) { () throws(DriveFault) in
-            do throws(DriveFault) {
+        try await request.carryOut(as: .editor, on: folder) { () throws(DriveError) in
+            do throws(DriveError) {
                 let found = try await request.drives.find(
                     folder.path, in: folder.drive, for: subject, deadline: request.exchange.deadline
                 )
@@ -182,7 +182,7 @@ enum FileOperations {
             } catch { throw error == .refused(.noSuchItem) ? .refused(.forbidden) : error }
         }
         guard try request.precondition().holds(for: item) else {
-            throw Problem(DriveFault.refused(.changed))
+            throw Problem(DriveError.refused(.changed))
         }
         if JobOperations.isWanted(request), !(try document.flag("replace")) {
             let place = try await self.place(of: source, request)
@@ -191,7 +191,7 @@ enum FileOperations {
         }
         let wanted = try self.copy(source, to: target, document, replacing: .none, request)
         let moved: LocatedItem
-        do throws(DriveFault) {
+        do throws(DriveError) {
             moved = try await request.drives.move(
                 wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
         } catch {
@@ -209,12 +209,12 @@ enum FileOperations {
         of file: FileReference, _ request: FilesRequest
     ) async throws(Problem) -> LocatedItem {
         let subject = try request.subject
-        let place = try await solving { () throws(DriveFault) in
+        let place = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline
             ).place
         }
-        guard place.isPresent else { throw Problem(DriveFault.refused(.noSuchItem)) }
+        guard place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
         return place
     }
 
@@ -233,8 +233,8 @@ enum FileOperations {
         }
         let wanted = try self.copy(
             source, to: target, document, replacing: try request.precondition(), request)
-        let copy = try await request.carryOut(as: .editor, on: target) { () throws(DriveFault) in
-            do throws(DriveFault) {
+        let copy = try await request.carryOut(as: .editor, on: target) { () throws(DriveError) in
+            do throws(DriveError) {
                 return try await request.drives.copy(
                     wanted, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
             } catch {

@@ -42,7 +42,7 @@ struct FileReference {
         var names: [ItemName] = []
         for word in path.dropFirst() {
             guard let name = ItemName(word) else {
-                throw .invalid(field, ItemName.fault(in: word))
+                throw .invalid(field, ItemName.error(in: word))
             }
             names.append(name)
         }
@@ -58,8 +58,8 @@ struct FileReference {
 
     /// What a document says of where something goes: `path`, or `parent_id` and `name`.
     ///
-    /// - Parameter usualName: for a document that names only a folder.
-    init(target document: FilesDocument, usualName: ItemName? = nil) throws(Problem) {
+    /// - Parameter defaultName: for a document that names only a folder.
+    init(target document: FilesDocument, defaultName: ItemName? = nil) throws(Problem) {
         if let path = try document.text("path", limitBytes: 1 << 14) {
             try self.init(path: path, field: "path")
             return
@@ -67,10 +67,10 @@ struct FileReference {
         let folder = try FileReference(
             id: try document.requiredText("parent_id"), field: "parent_id")
         let text = try document.text("name")
-        var name = usualName
+        var name = defaultName
         if let text { name = ItemName(text) }
         guard let name else {
-            throw .invalid("name", ItemName.fault(in: text ?? ""))
+            throw .invalid("name", ItemName.error(in: text ?? ""))
         }
         self.init(folder.drive, ItemPath(from: folder.path.start, [name]))
     }

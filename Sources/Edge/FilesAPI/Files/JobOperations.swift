@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -10,7 +10,7 @@ enum JobOperations {
     /// Sessions with a scope get no jobs, which could go on without it.
     static func isWanted(_ request: FilesRequest) -> Bool {
         request.signedIn?.session.fileScope == nil
-            && request.exchange.head.fields.text("prefer")?.lowercased().contains("respond-async")
+            && request.exchange.head.headers.text("prefer")?.lowercased().contains("respond-async")
                 ?? false
     }
 
@@ -24,19 +24,19 @@ enum JobOperations {
     ) async throws(Problem) {
         let jobs = try self.jobs(request)
         let makesFolders = try document.flag("parents")
-        let job = try await solving { () throws(DriveFault) in
+        let job = try await mappingErrors { () throws(DriveError) in
             try await jobs.start(
                 source, in: drive, to: target.path, in: target.drive, isMove: isMove,
                 makesFolders: makesFolders)
         }
-        await request.respond(.accepted, self.describe(job)) { fields in
-            fields.addChecked("Location", "/v1/jobs/\(String(job.id, radix: 16))")
+        await request.respond(.accepted, self.describe(job)) { headers in
+            headers.addChecked("Location", "/v1/jobs/\(String(job.id, radix: 16))")
         }
     }
 
     private static func all(_ request: FilesRequest) async throws(Problem) -> [DriveJob] {
         let jobs = try self.jobs(request)
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             try await jobs.jobs(deadline: request.exchange.deadline)
         }
     }

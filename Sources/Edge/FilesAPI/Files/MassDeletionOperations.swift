@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -7,17 +7,17 @@ import Primitives
 
 /// What may have been deleted by mistake, and taking it back as a whole.
 enum MassDeletionOperations {
-    /// In the person's own drive, and in those of others where they may change files.
+    /// In the user's own drive, and in those of others where they may change files.
     static func list(_ request: FilesRequest) async throws(Problem) {
         let (subject, deadline) = (try request.subject, request.exchange.deadline)
         var documents: [JSONValue] = []
         for drive in try await DriveOperations.drives(request) {
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 documents += try await request.drives.massDeletions(
                     in: drive, for: subject, deadline: deadline
                 ).map { self.describe($0, in: drive) }
             } catch {
-                // The person may have lost the right a moment ago.
+                // The user may have lost the right a moment ago.
                 guard case .refused = error else { throw Problem(error) }
             }
         }
@@ -29,7 +29,7 @@ enum MassDeletionOperations {
             Member("drive", .text(drive.text)), Member("items", .size(deletion.items)),
             Member("since", .text(ISOTime.text(deletion.since))),
             Member("until", .text(ISOTime.text(deletion.until))),
-            Member("deleted_by", .array(deletion.people.map { .text($0.text) })),
+            Member("deleted_by", .array(deletion.users.map { .text($0.text) })),
         ])
     }
 
@@ -41,13 +41,13 @@ enum MassDeletionOperations {
         let since = try self.time("since", document)
         let until = try self.time("until", document)
         let subject = try request.subject
-        let (restored, failed) = try await solving { () throws(DriveFault) in
-            do throws(DriveFault) {
+        let (restored, failed) = try await mappingErrors { () throws(DriveError) in
+            do throws(DriveError) {
                 return try await request.drives.restoreAll(
                     in: drive, since: since, until: until, by: subject,
                     stepTimeout: .seconds(30))
             } catch {
-                // People find nothing in the trash of a drive that they can't see, either.
+                // Users find nothing in the trash of a drive that they can't see, either.
                 guard error == .refused(.noSuchDrive) else { throw error }
                 return (0, 0)
             }

@@ -1,6 +1,6 @@
 import Catalog
 import ClusterClient
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -18,7 +18,7 @@ enum NotificationOperations {
     private static let pingInterval: Duration = .seconds(30)
 
     static func wait(_ request: FilesRequest) async throws(Problem) {
-        if request.exchange.head.fields.contains("upgrade") {
+        if request.exchange.head.headers.contains("upgrade") {
             return try await self.stream(request)
         }
         let seconds = try request.number("wait", in: 0...Self.longestWaitSeconds, else: 30)
@@ -52,7 +52,7 @@ enum NotificationOperations {
         guard let socket = opened else { return }
         let loop = request.exchange.loop
         var lastSent = loop.now
-        do throws(StreamFault) {
+        do throws(StreamError) {
             while try await socket.answer() {
                 let changes: [ChangeView.Change]
                 do throws(Problem) {
@@ -82,7 +82,7 @@ enum NotificationOperations {
 private final class ChangeView {
     struct Place: Equatable {
         let item: DriveItem
-        /// Of what is shared with the person; nil for drives that are theirs or a team's.
+        /// Of what is shared with the user; nil for drives that are theirs or a team's.
         var role: DriveRole?
     }
 
@@ -98,7 +98,7 @@ private final class ChangeView {
 
     init(_ request: FilesRequest) async throws(Problem) {
         let places = try await Self.places(request)
-        self.teams = request.signedIn?.person.teams
+        self.teams = request.signedIn?.user.teams
         // Begins before the first look, so that nothing is missed in between.
         self.watch = try await Self.watch(places, request)
         do throws(Problem) { self.changes = try await Self.look(at: places, request) } catch {
@@ -123,19 +123,19 @@ private final class ChangeView {
         return String(StableHash.of(text.joined(separator: ",").utf8), radix: 16)
     }
 
-    /// What has changed since the last call, the person's role included, and what the session sees no more. Waits for
+    /// What has changed since the last call, the user's role included, and what the session sees no more. Waits for
     /// something until about `deadline`.
     func next(until deadline: Instant, _ request: FilesRequest) async throws(Problem) -> [Change] {
         let due = await self.watch.next(until: deadline)
         let request = try await request.renewed()
-        let isOutdated = request.signedIn?.person.teams != self.teams
+        let isOutdated = request.signedIn?.user.teams != self.teams
         guard !due.isEmpty || isOutdated else { return [] }
         let known = self.changes
         var places = known.map(\.place)
         // A change of the own drive may be another share, or another role.
-        let own = try request.subject.person.drive
+        let own = try request.subject.user.drive
         if isOutdated || due.contains(own) {
-            self.teams = request.signedIn?.person.teams
+            self.teams = request.signedIn?.user.teams
             let now = try await Self.places(request)
             if now != places {
                 places = now
@@ -144,7 +144,7 @@ private final class ChangeView {
                 self.watch = watch
             }
         }
-        // The person may have another role in each drive of a team.
+        // The user may have another role in each drive of a team.
         let mayDiffer = { (place: Place) in
             due.contains(place.item.drive) || (isOutdated && place.item.drive != own)
         }
@@ -167,14 +167,14 @@ private final class ChangeView {
     private static func watch(
         _ places: [Place], _ request: FilesRequest
     ) async throws(Problem) -> DriveWatch {
-        let drives = Set(places.map(\.item.drive)).union([try request.subject.person.drive])
-        do throws(ClusterFault) {
+        let drives = Set(places.map(\.item.drive)).union([try request.subject.user.drive])
+        do throws(ClusterError) {
             return try await request.drives.bytes.driveWatchers.watch(
                 Array(drives), deadline: request.exchange.loop.now + Self.stepTimeout)
         } catch { throw Problem(Refusal(of: error)) }
     }
 
-    /// The drives, and what is shared with the person.
+    /// The drives, and what is shared with the user.
     private static func places(_ request: FilesRequest) async throws(Problem) -> [Place] {
         if let item = try request.subject.scope?.item { return [Place(item: item)] }
         var places = try await DriveOperations.drives(request).map {
@@ -182,7 +182,7 @@ private final class ChangeView {
         }
         for share in try await ShareOperations.shares(request) {
             let notice = share.notice
-            // It may be shared with the person and with a team. The higher role counts.
+            // It may be shared with the user and with a team. The higher role counts.
             if let index = places.firstIndex(where: { $0.item == notice.item }) {
                 places[index].role = [places[index].role, notice.role].compactMap { $0 }.max()
             } else {
@@ -199,7 +199,7 @@ private final class ChangeView {
         var changes: [Change] = []
         for place in places {
             let item = place.item
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 let found = try await request.drives.find(
                     ItemPath(from: item.number), in: item.drive, for: subject,
                     deadline: request.exchange.loop.now + Self.stepTimeout)

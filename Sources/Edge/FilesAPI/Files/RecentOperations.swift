@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -9,17 +9,17 @@ import Primitives
 enum RecentOperations {
     /// A file that is changed all the time must not hide the others.
     private static let pages = 3
-    private static let mostFiles = 100
+    private static let maxFiles = 100
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let drive = try DriveOperations.drive(request)
         let (subject, deadline) = (try request.subject, request.exchange.deadline)
         try await GrantOperations.checkManager(of: FileReference(drive, ItemPath()), request)
-        let limit = try request.number("limit", in: 1...Self.mostFiles, else: 50)
-        let documents = try await solving { () throws(DriveFault) in
+        let limit = try request.number("limit", in: 1...Self.maxFiles, else: 50)
+        let documents = try await mappingErrors { () throws(DriveError) in
             // Some of the items were deleted, or are folders without new files.
             let stored = try await self.stored(
-                in: drive, mostItems: 2 * limit, request.drives, subject, deadline)
+                in: drive, maxItems: 2 * limit, request.drives, subject, deadline)
             let places = try await request.drives.places(
                 of: stored.map(\.item), for: subject, deadline: deadline)
             var files = RecentFiles(in: drive, for: subject, request.drives, deadline)
@@ -34,9 +34,9 @@ enum RecentOperations {
 
     /// What the log says was stored, the latest first. An item may be there several times.
     private static func stored(
-        in drive: BucketName, mostItems: Int, _ drives: DriveAccess, _ subject: Subject,
+        in drive: BucketName, maxItems: Int, _ drives: DriveAccess, _ subject: Subject,
         _ deadline: Instant
-    ) async throws(DriveFault) -> [(item: DriveItem, time: Timestamp)] {
+    ) async throws(DriveError) -> [(item: DriveItem, time: Timestamp)] {
         var stored: [(item: DriveItem, time: Timestamp)] = []
         var items: Set<DriveItem> = []
         var after: AuditPlace?
@@ -48,7 +48,7 @@ enum RecentOperations {
                 let item = DriveItem(number, in: drive)
                 items.insert(item)
                 stored.append((item, entry.time))
-                if items.count == mostItems { return stored }
+                if items.count == maxItems { return stored }
             }
             after = page.next
             if after == nil { break }
@@ -83,7 +83,7 @@ private struct RecentFiles {
     }
 
     /// - Parameter place: of a file, or of the folder in which files were stored.
-    mutating func add(_ place: LocatedItem, storedAt time: Timestamp) async throws(DriveFault) {
+    mutating func add(_ place: LocatedItem, storedAt time: Timestamp) async throws(DriveError) {
         guard let sums = place.item.sums else {
             guard self.known.insert(place.item.number).inserted else { return }
             return self.documents.append(FileDocument.make(place, in: self.drive))
@@ -100,7 +100,7 @@ private struct RecentFiles {
         }
     }
 
-    private mutating func page(of folder: ItemNumber) async throws(DriveFault) -> FolderPage {
+    private mutating func page(of folder: ItemNumber) async throws(DriveError) -> FolderPage {
         if let known = self.folders[folder] { return known }
         let query = ChildrenQuery(
             of: ItemPath(from: folder), in: self.drive, for: self.subject, limit: self.entriesLeft)

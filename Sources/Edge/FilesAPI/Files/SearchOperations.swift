@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -15,7 +15,7 @@ enum SearchOperations {
         guard (1...CatalogLimits.itemNameBytes.upperBound).contains(part.utf8.count),
             (1...CatalogLimits.itemKeyBytes.upperBound).contains(text.count)
         else { throw .invalid("q", "q must be a part of a name") }
-        var folder = FileReference(subject.person.drive, ItemPath())
+        var folder = FileReference(subject.user.drive, ItemPath())
         if let id = request.parameter("folder") {
             folder = try FileReference(id: id, field: "folder")
         }
@@ -29,7 +29,7 @@ enum SearchOperations {
         let query = SearchQuery(
             for: text, below: folder.path, in: folder.drive, for: subject, start: start,
             limit: try request.number("limit", in: 1...CatalogLimits.listPage, else: 100))
-        let page = try await solving { () throws(DriveFault) in
+        let page = try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(query, deadline: request.exchange.deadline)
         }
         await request.respond(
@@ -54,11 +54,11 @@ private enum SearchCursor {
     static func places(_ text: String) -> [SearchPlace]? {
         guard let bytes = Base64.decodeForURL(text) else { return nil }
         var reader = ByteReader(bytes)
-        do throws(FormatFault) {
+        do throws(FormatError) {
             guard try reader.read(UInt8.self) == 1 else { return nil }
             let places = try reader.readArray(
                 field: "places", limit: CatalogLimits.itemDepth
-            ) { (reader) throws(FormatFault) in try SearchPlace(from: &reader) }
+            ) { (reader) throws(FormatError) in try SearchPlace(from: &reader) }
             try reader.finish()
             return places
         } catch { return nil }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -15,11 +15,11 @@ enum TrashOperations {
         let query = TrashQuery(
             of: drive, for: subject, after: after,
             limit: try request.number("limit", in: 1...CatalogLimits.listPage, else: 100))
-        let page = try await solving { () throws(DriveFault) in
-            do throws(DriveFault) {
+        let page = try await mappingErrors { () throws(DriveError) in
+            do throws(DriveError) {
                 return try await request.drives.ask(query, deadline: request.exchange.deadline)
             } catch {
-                // People find nothing in the trash of a drive that they can't see, either.
+                // Users find nothing in the trash of a drive that they can't see, either.
                 guard error == .refused(.noSuchDrive) else { throw error }
                 return TrashPage()
             }
@@ -34,12 +34,12 @@ enum TrashOperations {
 
     private static func describe(_ place: LocatedItem, in drive: BucketName) -> JSONValue {
         guard case .object(let members) = FileDocument.make(place, in: drive),
-            case .deleted(let time, let person) = place.item.state
+            case .deleted(let time, let user) = place.item.state
         else { return .null }
         return .object(
             members + [
                 Member("deleted_at", .text(ISOTime.text(time))),
-                Member("deleted_by", .text(person.text)),
+                Member("deleted_by", .text(user.text)),
             ])
     }
 
@@ -48,7 +48,7 @@ enum TrashOperations {
     static func restore(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
@@ -60,14 +60,14 @@ enum TrashOperations {
             let text = try await request.document().text("name")
         {
             guard let other = ItemName(text) else {
-                throw .invalid("name", ItemName.fault(in: text))
+                throw .invalid("name", ItemName.error(in: text))
             }
             name = other
         }
         let command = MoveItem(
             file.path, to: ItemPath(from: found.place.folderToRestoreTo, [name]), in: file.drive,
             by: subject)
-        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveFault) in
+        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
             try await request.drives.change(command, deadline: request.exchange.deadline)
         }
         await FileOperations.respond(.ok, restored, in: file.drive, request)
@@ -77,7 +77,7 @@ enum TrashOperations {
         let drive = try DriveOperations.drive(request)
         let subject = try request.subject
         try await request.carryOut(as: .manager, on: FileReference(drive, ItemPath())) {
-            () throws(DriveFault) in
+            () throws(DriveError) in
             try await request.drives.emptyTrash(
                 of: drive, by: subject, deadline: request.exchange.deadline)
         }
@@ -87,7 +87,7 @@ enum TrashOperations {
     static func purge(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let command = PurgeItem(file.path.start, in: file.drive, by: try request.subject)
-        _ = try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        _ = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.change(command, deadline: request.exchange.deadline)
         }
         await request.respond(.noContent)

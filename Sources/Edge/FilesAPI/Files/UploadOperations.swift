@@ -1,6 +1,6 @@
 import Catalog
 import Cryptography
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -24,7 +24,7 @@ enum UploadOperations {
         plan.fingerprint = hashes.map { SHA256.hash($0.flatMap { $0 }) }
         let (wanted, makesFolders) = (plan, try document.flag("parents"))
         let subject = try request.subject
-        let upload = try await request.carryOut(as: .editor, on: target) { () throws(DriveFault) in
+        let upload = try await request.carryOut(as: .editor, on: target) { () throws(DriveError) in
             try await FileUploads(request.drives).open(
                 wanted, to: target.path, in: target.drive, by: subject, makesFolders: makesFolders,
                 deadline: request.exchange.deadline)
@@ -53,12 +53,12 @@ enum UploadOperations {
         let size = try self.size(document, field: "size")
         let chunkBytes =
             try document.number("chunk_size") ?? FileUploads.chunkBytes(for: size)
-        guard (1...FileUploads.mostBytes).contains(chunkBytes),
+        guard (1...FileUploads.maxBytes).contains(chunkBytes),
             chunkBytes.isMultiple(of: FileUploads.blockBytes)
         else {
             throw .invalid(
                 "chunk_size",
-                "chunk_size must be a multiple of 4 MiB, at most \(FileUploads.mostBytes)")
+                "chunk_size must be a multiple of 4 MiB, at most \(FileUploads.maxBytes)")
         }
         var plan = FileUpload.Plan(sizeBytes: size, chunkBytes: chunkBytes)
         guard plan.chunkCount <= Int(CatalogLimits.partsPerUpload) else {
@@ -81,8 +81,8 @@ enum UploadOperations {
         guard let size = try document.number("size") else {
             throw .invalid(field, "\(field) is missing")
         }
-        guard size <= FileUploads.mostBytes else {
-            throw .invalid(field, "A file can have at most \(FileUploads.mostBytes) bytes")
+        guard size <= FileUploads.maxBytes else {
+            throw .invalid(field, "A file can have at most \(FileUploads.maxBytes) bytes")
         }
         return size
     }
@@ -93,7 +93,7 @@ enum UploadOperations {
         let subject = try request.subject
         if request.parameter("drive") != nil {
             let drive = try DriveOperations.drive(request)
-            let uploads = try await solving { () throws(DriveFault) in
+            let uploads = try await mappingErrors { () throws(DriveError) in
                 try await FileUploads(request.drives).all(
                     in: drive, for: subject, deadline: request.exchange.deadline)
             }
@@ -117,28 +117,28 @@ enum UploadOperations {
         await request.respond(.ok, .object([Member("uploads", .array(documents))]))
     }
 
-    /// The uploads of a person with which the session may go on now.
+    /// The uploads of a user with which the session may go on now.
     private static func uploads(
         of subject: Subject, in drive: BucketName, _ request: FilesRequest
     ) async throws(Problem) -> [FileUpload] {
         let deadline = request.exchange.deadline
         func unlessRefused<Value>(
-            _ work: () async throws(DriveFault) -> Value
+            _ work: () async throws(DriveError) -> Value
         ) async throws(Problem) -> Value? {
-            do throws(DriveFault) { return try await work() } catch {
+            do throws(DriveError) { return try await work() } catch {
                 guard case .refused = error else { throw Problem(error) }
                 return nil
             }
         }
-        let known = try await unlessRefused { () async throws(DriveFault) in
+        let known = try await unlessRefused { () async throws(DriveError) in
             try await request.drives.ask(
-                FileUploadsQuery(of: subject.person, in: drive), deadline: deadline)
+                FileUploadsQuery(of: subject.user, in: drive), deadline: deadline)
         }
-        guard drive != subject.person.drive || subject.scope != nil else { return known ?? [] }
+        guard drive != subject.user.drive || subject.scope != nil else { return known ?? [] }
         var uploads: [FileUpload] = []
         for upload in known ?? [] {
             // The right to the folder may have ended, or the session doesn't open it.
-            let found = try await unlessRefused { () async throws(DriveFault) in
+            let found = try await unlessRefused { () async throws(DriveError) in
                 try await FileUploads(request.drives).upload(
                     UploadName(bucket: drive, id: upload.id), of: subject, deadline: deadline)
             }
@@ -147,14 +147,14 @@ enum UploadOperations {
         return uploads
     }
 
-    /// A file that the person has begun to upload. Nil if there is no such upload.
+    /// A file that the user has begun to upload. Nil if there is no such upload.
     static func file(
         _ file: FileReference, _ request: FilesRequest
     ) async throws(Problem) -> JSONValue? {
         let subject = try request.subject
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             let uploads = try await request.drives.ask(
-                FileUploadsQuery(of: subject.person, in: file.drive),
+                FileUploadsQuery(of: subject.user, in: file.drive),
                 deadline: request.exchange.deadline)
             guard file.path.names.isEmpty,
                 let upload = uploads.last(where: {
@@ -177,7 +177,7 @@ enum UploadOperations {
 
     static func cancel(_ request: FilesRequest) async throws(Problem) {
         let (name, subject) = (try self.name(request), try request.subject)
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).cancel(
                 name, by: subject, deadline: request.exchange.deadline)
         }
@@ -191,7 +191,7 @@ enum UploadOperations {
         }
         let head = request.exchange.head
         _ = try request.precondition()
-        var stated = try await solving { () throws(Refusal) in try PutOptions(head).stated }
+        var stated = try await mappingErrors { () throws(Refusal) in try PutOptions(head).stated }
         if let hash = request.parameter("sha256") {
             guard let bytes = Hex.decode(hash), bytes.count == 32 else {
                 throw .invalid("sha256", "sha256 must be a SHA-256 in hexadecimal")
@@ -208,8 +208,8 @@ enum UploadOperations {
             }
         }
         let body = ExchangeBody(request.exchange, limitBytes: stated.sizeBytes ?? .max)
-        let stored: (tag: EntityTag, file: LocatedItem?)?
-        do throws(DriveFault) {
+        let stored: (tag: ObjectETag, file: LocatedItem?)?
+        do throws(DriveError) {
             stored = try await FileUploads(request.drives).store(
                 number, of: name, body, stated: stated, by: subject, on: request.exchange.loop,
                 deadline: request.exchange.deadline)
@@ -244,7 +244,7 @@ enum UploadOperations {
         if request.exchange.head.contentLength != 0 {
             let document = try await request.document()
             if document.has("path") || document.has("parent_id") {
-                let target = try FileReference(target: document, usualName: upload.name)
+                let target = try FileReference(target: document, defaultName: upload.name)
                 guard target.drive == name.bucket else {
                     throw .invalid("path", "The upload belongs to the drive \(name.bucket)")
                 }
@@ -252,7 +252,7 @@ enum UploadOperations {
             }
         }
         let place = path
-        let file = try await solving { () throws(DriveFault) in
+        let file = try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).complete(
                 upload, name, to: place, by: subject, deadline: request.exchange.deadline)
         }
@@ -267,7 +267,7 @@ enum UploadOperations {
         let words = request.captures[0].split(separator: ":", omittingEmptySubsequences: false)
         guard words.count == 2, let drive = BucketName(String(words[0])),
             let number = UInt64(words[1], radix: 16)
-        else { throw Problem(DriveFault.refused(.noSuchUpload)) }
+        else { throw Problem(DriveError.refused(.noSuchUpload)) }
         return UploadName(bucket: drive, id: UploadID(rawValue: number))
     }
 
@@ -275,7 +275,7 @@ enum UploadOperations {
         _ name: UploadName, _ request: FilesRequest
     ) async throws(Problem) -> FileUpload {
         let subject = try request.subject
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).upload(
                 name, of: subject, deadline: request.exchange.deadline)
         }
@@ -287,7 +287,7 @@ enum UploadOperations {
         let file = upload.finished?.item ?? upload.item
         return [
             Member("id", .text(self.id(name))),
-            Member("username", .text(upload.person.text)),
+            Member("username", .text(upload.user.text)),
             Member("file_id", .text(FileDocument.id(file, in: name.bucket))),
             Member("name", .text(upload.name.description)),
             Member("parent_id", .text(FileDocument.id(upload.folder, in: name.bucket))),
@@ -311,7 +311,7 @@ enum UploadOperations {
     ) async throws(Problem) -> JSONValue {
         var stored: [Int: [UInt8]] = [:]
         if upload.received.count > 0 {
-            stored = try await solving { () throws(DriveFault) in
+            stored = try await mappingErrors { () throws(DriveError) in
                 try await FileUploads(request.drives).hashes(
                     of: name, deadline: request.exchange.deadline) ?? [:]
             }
@@ -350,7 +350,7 @@ enum UploadOperations {
                 continue
             }
             let query = hashes.map { "sha256=\(Hex.encode($0[place - 1]))" } ?? ""
-            let target = try await solving { () throws(DriveFault) in
+            let target = try await mappingErrors { () throws(DriveError) in
                 try await SignedRequests(request.drives).sign(
                     "PUT", "/v1/uploads/\(self.id(name))/chunks/\(place)", query: query,
                     in: name.bucket, for: session, lifetime: SignedRequests.uploadLifetime,

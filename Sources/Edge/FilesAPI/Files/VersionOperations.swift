@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -10,7 +10,7 @@ enum VersionOperations {
     static func list(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let query = FileVersionsQuery(of: file.path, in: file.drive, for: try request.subject)
-        let versions = try await solving { () throws(DriveFault) in
+        let versions = try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(query, deadline: request.exchange.deadline)
         }
         await request.respond(
@@ -39,7 +39,7 @@ enum VersionOperations {
         let file = try FileReference(id: request.captures[0], field: "id")
         let version = request.captures.count > 1 ? try self.id(request.captures[1]) : nil
         let subject = try request.subject
-        try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.deleteVersions(
                 version, of: file.path, in: file.drive, by: subject,
                 deadline: request.exchange.deadline)
@@ -54,7 +54,7 @@ enum VersionOperations {
         let command = CopyFile(
             file.path, version: version, to: file.path, in: file.drive,
             by: try request.subject, precondition: try request.precondition())
-        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveFault) in
+        let restored = try await request.carryOut(as: .editor, on: file) { () throws(DriveError) in
             try await request.drives.change(command, deadline: request.exchange.deadline)
         }
         await FileOperations.respond(.ok, restored, in: file.drive, request)

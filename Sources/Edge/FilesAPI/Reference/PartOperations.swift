@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -19,17 +19,17 @@ enum PartOperations {
 
     private static func id(_ document: FilesDocument) throws(Problem) -> UploadID {
         guard let id = UInt64(try document.requiredText("uploadId"), radix: 16) else {
-            throw Problem(DriveFault.refused(.noSuchUpload))
+            throw Problem(DriveError.refused(.noSuchUpload))
         }
         return UploadID(rawValue: id)
     }
 
     /// `POST /api/initiate-upload {fileName}`.
     static func begin(_ request: FilesRequest) async throws(Problem) {
-        let (person, key) = (try request.person, try self.key(try await request.document()))
-        let id = try await solving { () throws(AccessFault) in
+        let (user, key) = (try request.user, try self.key(try await request.document()))
+        let id = try await mappingErrors { () throws(AccessError) in
             try await request.drives.bytes.openUpload(
-                of: key, in: person.drive, attributes: ObjectAttributes(),
+                of: key, in: user.drive, attributes: ObjectAttributes(),
                 deadline: request.exchange.deadline)
         }
         await request.respond(.ok, .object([Member("uploadId", .text(id.description))]))
@@ -44,10 +44,10 @@ enum PartOperations {
             let part = PartNumber(Int(clamping: number))
         else { throw .invalid("partNumber", "partNumber must be from 1 to 10,000") }
         let name = String(decoding: PercentCoding.encode(key.utf8), as: UTF8.self)
-        let target = try await solving { () throws(DriveFault) in
+        let target = try await mappingErrors { () throws(DriveError) in
             try await SignedRequests(request.drives).sign(
                 "PUT", "/api/parts/\(id)/\(part)", query: "fileName=\(name)",
-                in: session.person.drive, for: session, lifetime: SignedRequests.uploadLifetime,
+                in: session.user.drive, for: session, lifetime: SignedRequests.uploadLifetime,
                 deadline: request.exchange.deadline)
         }
         await request.respond(
@@ -55,32 +55,32 @@ enum PartOperations {
     }
 
     static func put(_ request: FilesRequest) async throws(Problem) {
-        let drive = try request.subject.person.drive
+        let drive = try request.subject.user.drive
         guard let id = UInt64(request.captures[0], radix: 16),
             let number = Int(request.captures[1]).flatMap({ PartNumber($0) }),
             let key = request.parameter("fileName").flatMap({ ObjectKey($0) })
-        else { throw Problem(DriveFault.refused(.noSuchUpload)) }
+        else { throw Problem(DriveError.refused(.noSuchUpload)) }
         let head = request.exchange.head
-        let stated = try await solving { () throws(Refusal) in try PutOptions(head).stated }
+        let stated = try await mappingErrors { () throws(Refusal) in try PutOptions(head).stated }
         let body = ExchangeBody(request.exchange)
         let part: StoredPart
-        do throws(AccessFault) {
+        do throws(AccessError) {
             part = try await request.drives.bytes.putPart(
                 number, of: UploadID(rawValue: id), of: key, in: drive, body, stated: stated,
                 on: request.exchange.loop, deadline: request.exchange.deadline)
-        } catch { throw body.refusal.map { Problem($0) } ?? Problem(DriveFault.access(error)) }
-        await request.respond(.ok) { $0.add(etag: part.entityTag) }
+        } catch { throw body.refusal.map { Problem($0) } ?? Problem(DriveError.access(error)) }
+        await request.respond(.ok) { $0.add(etag: part.etag) }
     }
 
     /// `POST /api/complete-upload {fileName, uploadId, parts: [{PartNumber, ETag}]}`.
     static func complete(_ request: FilesRequest) async throws(Problem) {
-        let person = try request.person
+        let user = try request.user
         let document = try await request.document(limitBytes: 1 << 20)
         let (key, id) = (try self.key(document), try self.id(document))
         let wanted = try self.parts(document)
-        let result = try await solving { () throws(AccessFault) in
+        let result = try await mappingErrors { () throws(AccessError) in
             try await request.drives.bytes.completeUpload(
-                id, of: key, in: person.drive, deadline: request.exchange.deadline
+                id, of: key, in: user.drive, deadline: request.exchange.deadline
             ) { contents in Self.choose(wanted, from: contents) }
         }
         switch result {
@@ -90,14 +90,14 @@ enum PartOperations {
                 .ok,
                 .object([
                     Member("status", .text("uploaded")), Member("size", .size(file.sizeBytes)),
-                    Member("ETag", .text("\"\(file.entityTag)\"")),
+                    Member("ETag", .text("\"\(file.etag)\"")),
                 ]))
         }
     }
 
     private struct Part {
         let number: PartNumber
-        let entityTag: String
+        let etag: String
     }
 
     private static func parts(_ document: FilesDocument) throws(Problem) -> [Part] {
@@ -113,7 +113,7 @@ enum PartOperations {
             parts.append(
                 Part(
                     number: number,
-                    entityTag: try part.requiredText("ETag").replacing("\"", with: "")))
+                    etag: try part.requiredText("ETag").replacing("\"", with: "")))
         }
         guard !parts.isEmpty else { throw .invalid("parts", "parts is missing") }
         parts.sort { $0.number < $1.number }
@@ -127,15 +127,15 @@ enum PartOperations {
         _ wanted: [Part], from contents: UploadContents
     ) -> Result<UploadCompletion, Problem> {
         let known = Dictionary(uniqueKeysWithValues: contents.parts.map { ($0.number, $0) })
-        for part in wanted where known[part.number]?.entityTag.text != part.entityTag {
+        for part in wanted where known[part.number]?.etag.text != part.etag {
             return .failure(
                 Problem(
                     .conflict, "incomplete",
                     "Part \(part.number) is missing, or it has other bytes", field: "parts"))
         }
-        guard let tag = EntityTag("\(contents.upload.id)-\(wanted.count)") else {
+        guard let tag = ObjectETag("\(contents.upload.id)-\(wanted.count)") else {
             return .failure(Problem(Refusal(.internalError)))
         }
-        return .success(UploadCompletion(parts: wanted.map(\.number), entityTag: tag))
+        return .success(UploadCompletion(parts: wanted.map(\.number), etag: tag))
     }
 }

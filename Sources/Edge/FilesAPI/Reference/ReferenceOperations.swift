@@ -1,6 +1,6 @@
 import Catalog
 import Cryptography
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -9,12 +9,12 @@ import ObjectAccess
 import Primitives
 
 enum ReferenceOperations {
-    /// Where a name leads in the person's own drive. It may be a path.
+    /// Where a name leads in the user's own drive. It may be a path.
     static func place(
         _ name: String, field: String, _ request: FilesRequest
     ) throws(Problem) -> FileReference {
         try FileReference(
-            path: [try request.person.drive.text]
+            path: [try request.user.drive.text]
                 + name.splitBytes(separator: "/").map(String.init),
             field: field)
     }
@@ -30,7 +30,7 @@ enum ReferenceOperations {
         var plan = plan
         plan.attributes.contentType = type
         let (wanted, subject) = (plan, try request.subject)
-        let upload = try await solving { () throws(DriveFault) in
+        let upload = try await mappingErrors { () throws(DriveError) in
             try await FileUploads(request.drives).open(
                 wanted, to: target.path, in: target.drive, by: subject, makesFolders: true,
                 deadline: request.exchange.deadline)
@@ -138,10 +138,10 @@ enum ReferenceOperations {
         let subject = try request.subject
         let named = try self.hashes(
             in: try await request.document(limitBytes: self.documentLimitBytes))
-        let present = try await solving { () throws(DriveFault) -> Set<[UInt8]> in
+        let present = try await mappingErrors { () throws(DriveError) -> Set<[UInt8]> in
             let uploads = FileUploads(request.drives)
             let known = try await request.drives.ask(
-                FileUploadsQuery(of: subject.person, in: file.drive),
+                FileUploadsQuery(of: subject.user, in: file.drive),
                 deadline: request.exchange.deadline)
             let unfinished = known.last { $0.item == file.path.start && $0.finished == nil }
             if let unfinished,
@@ -195,14 +195,14 @@ enum ReferenceOperations {
         var names = [request.parameter("name")]
         if let form = FormFiles(request.exchange) {
             let given: String?
-            do throws(BodyFault) { given = try await form.nextFile() } catch {
+            do throws(BodyError) { given = try await form.nextFile() } catch {
                 throw Problem(form.refusal ?? Refusal(of: error))
             }
             guard let given else { throw .invalid("file", "The form has no file") }
             names += [form.fields["name"], given]
             body = form
         } else {
-            let disposition = request.exchange.head.fields.text("content-disposition")
+            let disposition = request.exchange.head.headers.text("content-disposition")
             names.append(disposition.flatMap { FormParameters($0)["filename"] })
             body = ExchangeBody(request.exchange)
         }
@@ -212,7 +212,7 @@ enum ReferenceOperations {
             to: target.path, in: target.drive, by: try request.subject)
         upload.makesFolders = true
         let stored: LocatedItem
-        do throws(DriveFault) {
+        do throws(DriveError) {
             stored = try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.exchange.deadline)
         } catch { throw Problem(error) }
@@ -231,7 +231,7 @@ enum ReferenceOperations {
         let time = ISOTime.textInSeconds(environment.wallClock).replacing(":", with: "-")
         // Two files of one second must not become versions of one file.
         let random = Hex.encode(environment.randomBytes(4))
-        let type = request.exchange.head.fields.text("content-type")
+        let type = request.exchange.head.headers.text("content-type")
         let ending = type.flatMap { MediaTypes.system.fileExtension(of: $0) }.map { ".\($0)" } ?? ""
         return "upload-\(time)-\(random)\(ending)"
     }
@@ -243,12 +243,12 @@ enum ReferenceOperations {
     ) async throws(Problem) -> (FileReference, LocatedItem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
-        let place = try await solving { () throws(DriveFault) in
+        let place = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline
             ).place
         }
-        guard place.isPresent else { throw Problem(DriveFault.refused(.noSuchItem)) }
+        guard place.isPresent else { throw Problem(DriveError.refused(.noSuchItem)) }
         return (file, place)
     }
 
@@ -270,9 +270,9 @@ enum ReferenceOperations {
     static func download(_ request: FilesRequest) async throws(Problem) {
         let (file, place) = try await self.find(request)
         guard let session = request.signedIn?.session else { throw .notSignedIn }
-        guard !place.item.isFolder else { throw Problem(DriveFault.refused(.wrongKind)) }
+        guard !place.item.isFolder else { throw Problem(DriveError.refused(.wrongKind)) }
         let id = FileDocument.id(place.item.number, in: file.drive)
-        let target = try await solving { () throws(DriveFault) in
+        let target = try await mappingErrors { () throws(DriveError) in
             try await SignedRequests(request.drives).sign(
                 "GET", "/v1/content/\(id)", in: file.drive, for: session,
                 lifetime: SignedRequests.readLifetime, deadline: request.exchange.deadline)
@@ -288,7 +288,7 @@ enum ReferenceOperations {
     static func delete(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let delete = DeleteItem(file.path, in: file.drive, by: try request.subject)
-        _ = try await solving { () throws(DriveFault) in
+        _ = try await mappingErrors { () throws(DriveError) in
             try await request.drives.change(delete, deadline: request.exchange.deadline)
         }
         await request.respond(.ok, .object([Member("status", .text("deleted"))]))
@@ -304,9 +304,9 @@ enum ReferenceOperations {
         try document.allow(only: ["file_id", "shared_with", "users", "permissions", "auth_token"])
         let role = try self.role(document)
         let subject = try request.subject
-        for name in try await self.people(document, toShare: file, request) {
+        for name in try await self.users(document, toShare: file, request) {
             let grant = SetGrant(role, to: name, on: file.path, in: file.drive, by: subject)
-            _ = try await solving { () throws(DriveFault) in
+            _ = try await mappingErrors { () throws(DriveError) in
                 try await request.drives.change(grant, deadline: request.exchange.deadline)
             }
         }
@@ -332,34 +332,34 @@ enum ReferenceOperations {
 
     /// Everybody whom the request names. All names are checked before anybody gets a role, so that a refused request
     /// changes nothing.
-    private static func people(
+    private static func users(
         _ document: FilesDocument, toShare file: FileReference, _ request: FilesRequest
-    ) async throws(Problem) -> [PersonName] {
+    ) async throws(Problem) -> [UserName] {
         let subject = try request.subject
-        let owner = try await solving { () throws(DriveFault) in
+        let owner = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline
             ).place.owner
         }
-        var people: [PersonName] = []
+        var users: [UserName] = []
         for field in ["shared_with", "users"] {
             for value in try document.members(field, limit: CatalogLimits.grantsPerItem) {
-                guard let name = value.text.flatMap({ PersonName($0) }) else {
+                guard let name = value.text.flatMap({ UserName($0) }) else {
                     throw .invalid(field, "\(field) must be a username, or a list of them")
                 }
                 guard name.owner != owner else {
                     throw .invalid(field, "The file belongs to \(name) already")
                 }
-                let isKnown = try await solving { () throws(AccountFault) in
+                let isKnown = try await mappingErrors { () throws(AccountError) in
                     try await request.accounts.isKnown(name, deadline: request.exchange.deadline)
                 }
                 guard isKnown else { throw .invalid(field, "There is nobody named \(name)") }
-                if !people.contains(name) { people.append(name) }
+                if !users.contains(name) { users.append(name) }
             }
         }
-        guard !people.isEmpty else {
+        guard !users.isEmpty else {
             throw .invalid("shared_with", "shared_with and users name nobody")
         }
-        return people
+        return users
     }
 }

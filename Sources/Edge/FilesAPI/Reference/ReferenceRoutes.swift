@@ -1,7 +1,7 @@
 import HTTPSyntax
 
 /// The calls of the file service that textbooks on system design take as their example. Programs that were written for
-/// them work here as they are. Each is a thin adapter over the operations of `/v1`, for the drive of the person who asks.
+/// them work here as they are. Each is a thin adapter over the operations of `/v1`, for the drive of the user who asks.
 extension FilesRoute {
     package static let reference: [FilesRoute] = [
         .init(.post, "files", ReferenceOperations.store),
@@ -14,7 +14,7 @@ extension FilesRoute {
         .init(.delete, "files/{}", ReferenceOperations.delete),
         .init(.get, "files/{}/presigned-url", ReferenceOperations.download),
         .init(.patch, "files/{}/chunks", ReferenceOperations.checkChunks),
-        // An upload by S3 can write to the person's whole drive, so a session with a scope must not have one.
+        // An upload by S3 can write to the user's whole drive, so a session with a scope must not have one.
         .init(.post, "api/initiate-upload", for: .allFiles, PartOperations.begin),
         .init(.post, "api/get-presigned-url", for: .allFiles, PartOperations.sign),
         .init(.put, "api/parts/{}/{}", for: .allFiles, signedBy: .ownDrive, PartOperations.put),
@@ -26,12 +26,12 @@ extension FilesRoute {
 
     /// Whether a request is one of these calls. Buckets may have the same names, and their clients sign in another way.
     static func isReference(_ head: RequestHead) -> Bool {
-        let isOfPerson =
-            head.fields.text("authorization")?.lowercased().hasPrefix("bearer ") == true
+        let isOfUser =
+            head.headers.text("authorization")?.lowercased().hasPrefix("bearer ") == true
         let isSigned =
             head.query.map { String(decoding: $0, as: UTF8.self) }?
             .contains("&signature=") == true
-        guard isOfPerson || isSigned else { return self.mayHaveTokenInBody(head) }
+        guard isOfUser || isSigned else { return self.mayHaveTokenInBody(head) }
         return self.referencePaths.contains { head.path.elementsEqual($0.utf8) }
             || self.referencePrefixes.contains { head.path.starts(with: $0.utf8) }
     }
@@ -45,8 +45,8 @@ extension FilesRoute {
                 head.path.starts(with: $0.utf8)
                     && head.path.dropFirst($0.utf8.count).contains { $0 != UInt8(ascii: "/") }
             }
-            && !head.fields.contains("authorization")
-            && head.fields.text("content-type")?.lowercased().hasPrefix("application/json") == true
+            && !head.headers.contains("authorization")
+            && head.headers.text("content-type")?.lowercased().hasPrefix("application/json") == true
     }
 
     /// What comes before the patterns of these calls in a path.

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -11,7 +11,7 @@ enum GrantOperations {
         let file = try FileReference(id: request.captures[0], field: "id")
         try await self.checkManager(of: file, request)
         let query = GrantsQuery(on: file.path, in: file.drive, for: try request.subject)
-        let grants = try await solving { () throws(DriveFault) in
+        let grants = try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(query, deadline: request.exchange.deadline)
         }
         let names = await request.accounts.displayNames(
@@ -27,7 +27,7 @@ enum GrantOperations {
         of file: FileReference, _ request: FilesRequest
     ) async throws(Problem) {
         let subject = try request.subject
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await request.drives.find(
                 file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
@@ -49,37 +49,37 @@ enum GrantOperations {
         ])
     }
 
-    /// Gives people a role, or another one.
+    /// Gives users a role, or another one.
     static func set(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
         let document = try await request.document()
         try document.allow(only: ["username", "role"])
-        let recipient = try document.person("username")
+        let recipient = try document.user("username")
         guard let role = try document.role("role") else {
             throw .invalid("role", "role is missing")
         }
         let deadline = request.exchange.deadline
-        let exists = try await solving { () throws(AccountFault) in
+        let exists = try await mappingErrors { () throws(AccountError) in
             try await request.accounts.isKnown(recipient, deadline: deadline)
         }
-        guard exists else { throw Problem(AccountFault.noSuchPerson(recipient)) }
+        guard exists else { throw Problem(AccountError.noSuchUser(recipient)) }
         let command = SetGrant(role, to: recipient, on: file.path, in: file.drive, by: subject)
-        let place = try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        let place = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.change(command, deadline: deadline)
         }
         await FileOperations.respond(.created, place, in: file.drive, request)
     }
 
-    /// Takes a role away. People may give up their own.
+    /// Takes a role away. Users may give up their own.
     static func delete(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
-        guard let recipient = PersonName(request.captures[1]) else {
-            throw Problem(.notFound, "no-such-person", "This is no name of a person")
+        guard let recipient = UserName(request.captures[1]) else {
+            throw Problem(.notFound, "no-such-user", "This is no name of a user")
         }
         let command = SetGrant(
             nil, to: recipient, on: file.path, in: file.drive, by: try request.subject)
-        _ = try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        _ = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.change(command, deadline: request.exchange.deadline)
         }
         await request.respond(.noContent)

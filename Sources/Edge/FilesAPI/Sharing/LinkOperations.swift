@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -9,14 +9,14 @@ import Primitives
 enum LinkOperations {
     private static let longestLifetimeSeconds: UInt64 = 10 * 365 * 86_400
     private static let settings = [
-        "label", "password", "lifetime_seconds", "role", "most_downloads",
+        "label", "password", "lifetime_seconds", "role", "max_downloads",
     ]
 
     static func list(_ request: FilesRequest) async throws(Problem) {
         let file = try FileReference(id: request.captures[0], field: "id")
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
-        let links = try await solving { () throws(DriveFault) in
+        let links = try await mappingErrors { () throws(DriveError) in
             try await request.drives.links(
                 to: file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
@@ -31,7 +31,7 @@ enum LinkOperations {
         let file = try FileReference(id: request.captures[0], field: "id")
         let (subject, deadline) = (try request.subject, request.exchange.deadline)
         let (count, links) = try await request.carryOut(as: .editor, on: file) {
-            () throws(DriveFault) -> (Int, [JSONValue]) in
+            () throws(DriveError) -> (Int, [JSONValue]) in
             let drives = request.drives
             let role = try await drives.find(
                 file.path, in: file.drive, for: subject, deadline: deadline
@@ -66,17 +66,17 @@ enum LinkOperations {
     static func describe(_ link: DriveLink) -> [JSONValue.Member] {
         [
             Member("id", .text(link.token.id)), Member("label", .text(link.label)),
-            Member("created_by", .text(link.maker.text)),
+            Member("created_by", .text(link.creator.text)),
             Member("created_at", .text(ISOTime.text(link.created))),
             Member("ends_at", link.ends.map { .text(ISOTime.text($0)) } ?? .null),
             Member("password", .bool(link.password != nil)),
             Member("role", .text("\(link.terms.role)")),
             Member("downloads", .integer(link.downloads.count)),
-            Member("most_downloads", link.terms.mostDownloads.map { .integer($0) } ?? .null),
+            Member("max_downloads", link.terms.maxDownloads.map { .integer($0) } ?? .null),
         ]
     }
 
-    /// A word for programs, and for people why the link doesn't work.
+    /// A word for programs, and for users why the link doesn't work.
     private static func describe(
         _ state: DriveAccess.LinkState, of link: DriveLink
     ) -> (status: String, detail: String?) {
@@ -85,9 +85,9 @@ enum LinkOperations {
         case .expired: ("expired", "it has expired")
         case .usedUp: ("used-up", "it has reached its download limit")
         case .itemDeleted: ("deleted", "what it opens is in the trash")
-        case .makerRemoved: ("maker-removed", "the account of \(link.maker) was removed")
-        case .makerDisabled: ("maker-disabled", "the account of \(link.maker) is disabled")
-        case .makerLostRole: ("maker-lost-role", "\(link.maker) is no manager here any more")
+        case .creatorRemoved: ("maker-removed", "the account of \(link.creator) was removed")
+        case .creatorDisabled: ("maker-disabled", "the account of \(link.creator) is disabled")
+        case .creatorLostRole: ("maker-lost-role", "\(link.creator) is no manager here any more")
         }
     }
 
@@ -101,9 +101,9 @@ enum LinkOperations {
         link.password = try self.password(document)
         link.lifetimeSeconds = try self.lifetimeSeconds(document)
         link.terms.role = try self.role(document) ?? link.terms.role
-        link.terms.mostDownloads = try self.mostDownloads(document)
+        link.terms.maxDownloads = try self.maxDownloads(document)
         let wanted = link
-        let secret = try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        let secret = try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.make(wanted, deadline: request.exchange.deadline)
         }
         let path = "/s/\(secret.text)"
@@ -126,8 +126,8 @@ enum LinkOperations {
         if document.has("lifetime_seconds") {
             changes.lifetimeSeconds = NewSetting(try self.lifetimeSeconds(document))
         }
-        if document.has("most_downloads") {
-            changes.mostDownloads = NewSetting(try self.mostDownloads(document))
+        if document.has("max_downloads") {
+            changes.maxDownloads = NewSetting(try self.maxDownloads(document))
         }
         let password = try self.password(document)
         let (wanted, newPassword) = (
@@ -135,7 +135,7 @@ enum LinkOperations {
         )
         let link = try await self.find(request, of: file).link
         let subject = try request.subject
-        try await request.carryOut(as: .manager, on: file) { () throws(DriveFault) in
+        try await request.carryOut(as: .manager, on: file) { () throws(DriveError) in
             try await request.drives.change(
                 link, wanted, password: newPassword, by: subject,
                 deadline: request.exchange.deadline)
@@ -148,7 +148,7 @@ enum LinkOperations {
     ) async throws(Problem) -> DriveAccess.ListedLink {
         try await GrantOperations.checkManager(of: file, request)
         let subject = try request.subject
-        let links = try await solving { () throws(DriveFault) in
+        let links = try await mappingErrors { () throws(DriveError) in
             try await request.drives.links(
                 to: file.path, in: file.drive, for: subject, deadline: request.exchange.deadline)
         }
@@ -164,7 +164,7 @@ enum LinkOperations {
         let file = try FileReference(id: request.captures[0], field: "id")
         let subject = try request.subject
         try await GrantOperations.checkManager(of: file, request)
-        let outcome = try await solving { () throws(DriveFault) in
+        let outcome = try await mappingErrors { () throws(DriveError) in
             let links = try await request.drives.ask(
                 DriveLinksQuery(to: file.path, in: file.drive, for: subject),
                 deadline: request.exchange.deadline)
@@ -183,7 +183,7 @@ enum LinkOperations {
     // MARK: What links ask for and allow
 
     private static func label(_ document: FilesDocument) throws(Problem) -> String? {
-        try document.text("label", limitBytes: CatalogLimits.personLabelBytes)
+        try document.text("label", limitBytes: CatalogLimits.userLabelBytes)
     }
 
     private static func password(_ document: FilesDocument) throws(Problem) -> String? {
@@ -212,12 +212,12 @@ enum LinkOperations {
         return role
     }
 
-    private static func mostDownloads(_ document: FilesDocument) throws(Problem) -> UInt32? {
-        guard let most = try document.number("most_downloads") else { return nil }
+    private static func maxDownloads(_ document: FilesDocument) throws(Problem) -> UInt32? {
+        guard let most = try document.number("max_downloads") else { return nil }
         guard (1...UInt64(CatalogLimits.downloadsPerLink)).contains(most) else {
             throw .invalid(
-                "most_downloads",
-                "most_downloads must be from 1 to \(CatalogLimits.downloadsPerLink)")
+                "max_downloads",
+                "max_downloads must be from 1 to \(CatalogLimits.downloadsPerLink)")
         }
         return UInt32(most)
     }

@@ -1,26 +1,26 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// What others share with a person, and what the person shares.
+/// What others share with a user, and what the user shares.
 enum ShareOperations {
-    /// What is shared with the person or one of their teams now, hidden items included.
+    /// What is shared with the user or one of their teams now, hidden items included.
     static func shares(_ request: FilesRequest) async throws(Problem) -> [Share] {
         let subject = try request.subject
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             var shares: [Share] = []
-            for recipient in [subject.person] + subject.teams.map(\.team) {
+            for recipient in [subject.user] + subject.teams.map(\.team) {
                 var last: DriveItem?
                 while true {
                     let page = try await request.drives.ask(
                         SharesQuery(with: recipient, after: last),
                         deadline: request.exchange.deadline)
-                    // People may share with their own teams.
+                    // Users may share with their own teams.
                     shares += page.filter {
-                        $0.ended == nil && $0.notice.sharedBy != subject.person
+                        $0.ended == nil && $0.notice.sharedBy != subject.user
                     }
                     last = page.last?.notice.item
                     if page.count < CatalogLimits.listPage { break }
@@ -36,7 +36,7 @@ enum ShareOperations {
         for share in try await self.shares(request) {
             let notice = share.notice
             let file: JSONValue
-            do throws(DriveFault) {
+            do throws(DriveError) {
                 let place = try await request.drives.find(
                     ItemPath(from: notice.item.number), in: notice.item.drive, for: subject,
                     deadline: request.exchange.deadline
@@ -54,7 +54,7 @@ enum ShareOperations {
                     Member("file", file), Member("shared_by", .text(notice.sharedBy.text)),
                     Member(
                         "team",
-                        notice.recipient == subject.person ? .null : .text(notice.recipient.text)),
+                        notice.recipient == subject.user ? .null : .text(notice.recipient.text)),
                     Member("shared_at", .text(ISOTime.text(share.recorded))),
                     Member("hidden", .bool(share.isHidden)),
                 ]))
@@ -70,8 +70,8 @@ enum ShareOperations {
             throw .invalid("hidden", "hidden must be true or false")
         }
         let hide = HideShare(
-            DriveItem(file.path.start, in: file.drive), of: subject.person, isHidden: isHidden)
-        let outcome = try await solving { () throws(DriveFault) in
+            DriveItem(file.path.start, in: file.drive), of: subject.user, isHidden: isHidden)
+        let outcome = try await mappingErrors { () throws(DriveError) in
             try await request.drives.submit(hide, deadline: request.exchange.deadline)
         }
         guard outcome == .shareRecorded else {
@@ -80,15 +80,15 @@ enum ShareOperations {
         await request.respond(.noContent)
     }
 
-    /// The roles and links that others have in the drives of the person. Deleted files are left out.
+    /// The roles and links that others have in the drives of the user. Deleted files are left out.
     static func byMe(_ request: FilesRequest) async throws(Problem) {
         let subject = try request.subject
-        // Drives that the person has from others are among what is shared with them.
+        // Drives that the user has from others are among what is shared with them.
         let others = try await self.shares(request).map(\.notice.item).filter { $0.number == .root }
         var grants: [JSONValue] = []
         var links: [JSONValue] = []
-        for drive in [subject.person.drive] + others.map(\.drive) {
-            do throws(DriveFault) {
+        for drive in [subject.user.drive] + others.map(\.drive) {
+            do throws(DriveError) {
                 let given = try await request.drives.ask(
                     GrantsQuery(on: nil, in: drive, for: subject),
                     deadline: request.exchange.deadline)
@@ -97,7 +97,7 @@ enum ShareOperations {
                 links += try await self.links(into: drive, request, subject)
             } catch {
                 // It belongs to somebody else.
-                guard case .refused = error, drive != subject.person.drive else {
+                guard case .refused = error, drive != subject.user.drive else {
                     throw Problem(error)
                 }
             }
@@ -107,12 +107,12 @@ enum ShareOperations {
     }
 
     private static func isShared(_ place: LocatedItem, by subject: Subject) -> Bool {
-        place.isPresent && place.owner == subject.person.owner
+        place.isPresent && place.owner == subject.user.owner
     }
 
     private static func links(
         into drive: BucketName, _ request: FilesRequest, _ subject: Subject
-    ) async throws(DriveFault) -> [JSONValue] {
+    ) async throws(DriveError) -> [JSONValue] {
         let deadline = request.exchange.deadline
         let links = try await request.drives.ask(
             AllDriveLinksQuery(in: drive, for: subject), deadline: deadline)

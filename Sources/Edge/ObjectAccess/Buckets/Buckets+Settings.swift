@@ -9,7 +9,7 @@ extension Buckets {
     /// writes its bytes.
     package func setting(
         _ setting: BucketSetting, of bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> [UInt8]? {
+    ) async throws(AccessError) -> [UInt8]? {
         let query = BucketSettingQuery(setting, of: bucket)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let value): return value
@@ -21,7 +21,7 @@ extension Buckets {
     /// - Parameter value: at most `CatalogLimits.bucketSettingBytes`; nil removes the setting.
     package func setSetting(
         _ setting: BucketSetting, of bucket: BucketName, to value: [UInt8]?, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let set = SetBucketSetting(bucket: bucket, setting: setting, value: value)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .bucketSettingSet: return
@@ -34,7 +34,7 @@ extension Buckets {
     /// Sets whether the bucket keeps objects that are overwritten or deleted from now on.
     package func setVersioning(
         _ versioning: Versioning, of name: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let set = SetVersioning(bucket: name, versioning: versioning)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .versioningSet: self.known.forget(name)
@@ -46,7 +46,7 @@ extension Buckets {
     /// Sets how long the bucket keeps versions after they were replaced; nil: without a limit.
     package func setVersionLifetime(
         _ lifetime: Duration?, of name: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let set = SetVersionExpiry(bucket: name, lifetime: lifetime)
         switch try await self.metadata.submit(set, deadline: deadline) {
         case .versioningSet: self.known.forget(name)
@@ -60,7 +60,7 @@ extension Buckets {
     /// second.
     package func setCrossOrigin(
         _ rules: [CrossOriginRule], of bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let set = SetCrossOrigin(bucket: bucket, rules: rules)
         let result = try await self.metadata.submit(set, deadline: deadline)
         self.crossOrigin.forget(bucket)
@@ -73,12 +73,12 @@ extension Buckets {
     /// The rules, at most a second old, or the last ones that metadata returned. None if there is
     /// no such bucket: browsers ask before anything is signed.
     package func crossOriginRules(of bucket: BucketName) async -> [CrossOriginRule] {
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let rules = try await self.crossOrigin.factOrLast(
                 bucket, in: self.environment,
-                deadline: self.environment.now + MetadataSilence.patience
-            ) { (deadline) async throws(AccessFault) -> [CrossOriginRule]? in
-                do throws(AccessFault) {
+                deadline: self.environment.now + MetadataSilence.timeout
+            ) { (deadline) async throws(AccessError) -> [CrossOriginRule]? in
+                do throws(AccessError) {
                     return try await self.bucket(bucket, deadline: deadline).crossOrigin
                 } catch .noSuchBucket { return nil }
             }
@@ -98,7 +98,7 @@ extension Buckets {
     /// answers.
     package func revoke(
         _ link: RevokedLink, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> LinkRevocation {
+    ) async throws(AccessError) -> LinkRevocation {
         let revoke = RevokeLink(bucket: bucket, link: link)
         let result = try await self.metadata.submit(revoke, deadline: deadline)
         self.known.forget(bucket)
@@ -112,7 +112,7 @@ extension Buckets {
     /// Revokes every link into a bucket that was made so far, as soon as `revoke` does.
     package func revokeAllLinks(
         into bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let raise = RaiseLinkEpoch(of: bucket)
         let result = try await self.metadata.submit(raise, deadline: deadline)
         self.known.forget(bucket)
@@ -125,7 +125,7 @@ extension Buckets {
     /// The links that were revoked one by one; nil if there is no such bucket.
     package func revokedLinks(
         of bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> RevokedLinks? {
+    ) async throws(AccessError) -> RevokedLinks? {
         switch try await self.metadata.query(RevokedLinksQuery(of: bucket), deadline: deadline) {
         case .found(let revoked): return revoked
         case .noSuchBucket, .absent: return nil

@@ -27,22 +27,22 @@ package final class Buckets: Sendable {
     let environment: any Environment
     let metadata: Metadata
     /// Recently used buckets. Their keys are only for requests that a door has authorised.
-    let known: FactCache<BucketName, OpenBucket, AccessFault>
+    let known: TTLCache<BucketName, OpenBucket, AccessError>
     /// CORS rules grant no access, so old ones do no harm. Without them every response would wait
     /// for metadata. So the last answer is used without a limit.
-    let crossOrigin = FactCache<BucketName, [CrossOriginRule], AccessFault>(
+    let crossOrigin = TTLCache<BucketName, [CrossOriginRule], AccessError>(
         lifetime: .seconds(1), lastAnswerLifetime: .seconds(Int64.max),
         // Each has `CatalogLimits.crossOriginBytes` at most.
-        mostFacts: 512,
+        maxFacts: 512,
         // Names that no bucket has; any client may ask for them.
-        mostAbsences: 10_000)
+        maxAbsences: 10_000)
 
     init(_ settings: ObjectAccessSettings, environment: any Environment, metadata: Metadata) {
         self.environment = environment
         self.metadata = metadata
         // Without absences: every edge must see a new bucket at once.
-        self.known = FactCache(
-            lifetime: settings.bucketLifetime, mostFacts: settings.mostBuckets, mostAbsences: 0)
+        self.known = TTLCache(
+            lifetime: settings.bucketLifetime, maxFacts: settings.maxBuckets, maxAbsences: 0)
     }
 
     // MARK: Known buckets
@@ -50,11 +50,11 @@ package final class Buckets: Sendable {
     /// The bucket with its key, as it was known at most `bucketLifetime` ago.
     package func open(
         _ name: BucketName, deadline: Instant, isFreshOnly: Bool = false
-    ) async throws(AccessFault) -> OpenBucket {
+    ) async throws(AccessError) -> OpenBucket {
         let open = try await self.known.fact(
             name, in: self.environment, deadline: deadline, isFreshOnly: isFreshOnly
-        ) { () async throws(AccessFault) -> OpenBucket? in
-            let found = try await self.metadata.asking { () throws(ClusterFault) in
+        ) { () async throws(AccessError) -> OpenBucket? in
+            let found = try await self.metadata.asking { () throws(ClusterError) in
                 try await self.metadata.cluster.bucketWithKey(name, deadline: deadline)
             }
             guard let found else { return nil }
@@ -71,7 +71,7 @@ package final class Buckets: Sendable {
     /// name, and with its key every good copy of a chunk would look damaged.
     func open(
         _ name: BucketName, deadline: Instant, sealing version: VersionID
-    ) async throws(AccessFault) -> OpenBucket {
+    ) async throws(AccessError) -> OpenBucket {
         let known = try await self.open(name, deadline: deadline)
         if known.bucket.version == version { return known }
         let fresh = try await self.open(name, deadline: deadline, isFreshOnly: true)
@@ -83,29 +83,29 @@ package final class Buckets: Sendable {
 
     /// The fault of a command that found another bucket of the same name. The key that sealed the
     /// bytes was deleted with the earlier bucket. Forgets that one, unless a later one is known.
-    package func bucketReplaced(_ open: OpenBucket) -> AccessFault {
+    package func bucketReplaced(_ open: OpenBucket) -> AccessError {
         self.known.forget(open.bucket.name) { $0.bucket.version == open.bucket.version }
         return .unavailable("the bucket was deleted and made again meanwhile")
     }
 
     /// The user who is this owner, or `nil` if the owner is no user. The answer is not cached.
-    package func user(_ owner: OwnerID, deadline: Instant) async throws(AccessFault) -> Person? {
-        try await self.metadata.asking { () throws(ClusterFault) in
-            try await self.metadata.cluster.person(owner, deadline: deadline)
+    package func user(_ owner: OwnerID, deadline: Instant) async throws(AccessError) -> User? {
+        try await self.metadata.asking { () throws(ClusterError) in
+            try await self.metadata.cluster.user(owner, deadline: deadline)
         }
     }
 
     /// The bucket's owner, as known at most `bucketLifetime` ago. Doors authorise requests by it.
     package func owner(
         of name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> OwnerID {
+    ) async throws(AccessError) -> OwnerID {
         try await self.knownBucket(name, deadline: deadline).owner
     }
 
     /// The bucket, as it was known at most `bucketLifetime` ago.
     package func knownBucket(
         _ name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> Bucket {
+    ) async throws(AccessError) -> Bucket {
         try await self.open(name, deadline: deadline).bucket
     }
 
@@ -114,7 +114,7 @@ package final class Buckets: Sendable {
     /// The bucket as it is now. The answer is known to later callers of `knownBucket`, too.
     package func currentBucket(
         _ name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> Bucket {
+    ) async throws(AccessError) -> Bucket {
         try await self.open(name, deadline: deadline, isFreshOnly: true).bucket
     }
 
@@ -127,18 +127,18 @@ package final class Buckets: Sendable {
     /// What the owner's quota leaves for a bucket. See `BucketUsage.limitBytes`.
     package func limitBytes(
         for name: BucketName, ownedBy owner: OwnerID, deadline: Instant
-    ) async throws(AccessFault) -> UInt64? {
-        guard let user = PersonName(owner.text) else { return nil }
-        return try await self.metadata.asking { () throws(ClusterFault) in
+    ) async throws(AccessError) -> UInt64? {
+        guard let user = UserName(owner.text) else { return nil }
+        return try await self.metadata.asking { () throws(ClusterError) in
             try await self.metadata.cluster.ownDrive(of: user, deadline: deadline)
         }?.limitBytes(for: name)
     }
 
     package func createBucket(
         _ name: BucketName, owner: OwnerID, limitBytes: UInt64? = nil, deadline: Instant
-    ) async throws(AccessFault) -> BucketCreation {
+    ) async throws(AccessError) -> BucketCreation {
         for _ in 0..<Self.bucketKeyAttempts {
-            let wrapped = try await self.metadata.asking { () throws(ClusterFault) in
+            let wrapped = try await self.metadata.asking { () throws(ClusterError) in
                 try await self.metadata.cluster.makeBucketKey(for: name, deadline: deadline)
             }
             let create = CreateBucket(
@@ -160,7 +160,7 @@ package final class Buckets: Sendable {
 
     package func deleteBucket(
         _ name: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         switch try await self.metadata.submit(DeleteBucket(name), deadline: deadline) {
         case .bucketDeleted: self.known.forget(name)
         case .bucketNotEmpty: throw .bucketNotEmpty
@@ -171,7 +171,7 @@ package final class Buckets: Sendable {
     /// The bucket as it is now.
     package func bucket(
         _ name: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> Bucket {
+    ) async throws(AccessError) -> Bucket {
         switch try await self.metadata.query(BucketQuery(name), deadline: deadline) {
         case .found(let bucket): return bucket
         case .noSuchBucket, .absent: throw .noSuchBucket(name)
@@ -181,8 +181,8 @@ package final class Buckets: Sendable {
     /// Every bucket of an owner, in the order of their names.
     package func listBuckets(
         of owner: OwnerID, deadline: Instant
-    ) async throws(AccessFault) -> [Bucket] {
-        try await self.metadata.asking { () throws(ClusterFault) in
+    ) async throws(AccessError) -> [Bucket] {
+        try await self.metadata.asking { () throws(ClusterError) in
             try await self.metadata.cluster.buckets(of: owner, deadline: deadline)
         }
     }

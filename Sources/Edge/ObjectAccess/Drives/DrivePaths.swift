@@ -13,7 +13,7 @@ struct DrivePaths {
     private let subject: Subject
 
     /// How often a delete is tried if the file changes each time.
-    private static let mostDeletions = 8
+    private static let maxDeletions = 8
 
     init(_ drive: BucketName, _ metadata: Metadata, for subject: Subject) {
         self.drive = drive
@@ -21,7 +21,7 @@ struct DrivePaths {
         self.subject = subject
     }
 
-    private static func path(_ key: ObjectKey) throws(AccessFault) -> ItemPath {
+    private static func path(_ key: ObjectKey) throws(AccessError) -> ItemPath {
         guard let path = ItemPath(key: key) else { throw .noSuchKey }
         return path
     }
@@ -33,7 +33,7 @@ struct DrivePaths {
     /// - Parameter withBytes: whether the answer has the manifest.
     func find(
         _ key: ObjectKey, withBytes: Bool, deadline: Instant
-    ) async throws(AccessFault) -> FoundObject {
+    ) async throws(AccessError) -> FoundObject {
         guard !Self.isFolder(key) else { throw .noSuchKey }
         let query = ItemQuery(
             try Self.path(key), in: self.drive, for: self.subject, withManifest: withBytes)
@@ -54,7 +54,7 @@ struct DrivePaths {
     /// An empty folder, as the empty object that clients of S3 make for one.
     func findFolder(
         _ key: ObjectKey, sealedFor bucket: VersionID, deadline: Instant
-    ) async throws(AccessFault) -> ObjectHead {
+    ) async throws(AccessError) -> ObjectHead {
         let query = ItemQuery(try Self.path(key), in: self.drive, for: self.subject)
         guard let place = try await self.metadata.query(query, deadline: deadline).found?.place,
             place.isPresent, place.item.hasKey(ofFolder: true)
@@ -62,11 +62,11 @@ struct DrivePaths {
         return ObjectHead(
             version: place.item.revision, manifest: ManifestID(rawValue: 0), isInline: true,
             sealedFor: bucket, size: 0, modified: place.item.updated,
-            entityTag: try ObjectAccess.emptyTag, sha256: nil, checksums: [],
+            etag: try ObjectAccess.emptyTag, sha256: nil, checksums: [],
             attributes: ObjectAttributes())
     }
 
-    func list(_ list: ListObjects, deadline: Instant) async throws(AccessFault) -> ObjectPage {
+    func list(_ list: ListObjects, deadline: Instant) async throws(AccessError) -> ObjectPage {
         let query = PathsQuery(list, for: self.subject)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(let page): return page
@@ -77,7 +77,7 @@ struct DrivePaths {
     // MARK: Changing
 
     /// Where a file with this key goes. Throws if a drive can't have it.
-    func place(for key: ObjectKey) throws(AccessFault) -> ItemPath {
+    func place(for key: ObjectKey) throws(AccessError) -> ItemPath {
         guard !Self.isFolder(key), let path = ItemPath(key: key) else {
             throw .unusablePath(
                 "a drive has files and folders: no part of a path may be empty, . or .., or have "
@@ -101,7 +101,7 @@ struct DrivePaths {
     func copy(
         _ source: ObjectKey, version: VersionID, to key: ObjectKey,
         _ attributes: ObjectAttributes?, _ precondition: ObjectPrecondition, deadline: Instant
-    ) async throws(AccessFault) -> ObjectHead {
+    ) async throws(AccessError) -> ObjectHead {
         let command = CopyFile(
             try Self.path(source), version: version, to: try self.place(for: key), in: self.drive,
             by: self.subject, missingFolders: .madeForPath, attributes: attributes,
@@ -117,9 +117,9 @@ struct DrivePaths {
     /// key next, and the file must stay.
     func delete(
         _ key: ObjectKey, _ precondition: ObjectPrecondition, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         guard let path = ItemPath(key: key) else { return }
-        for _ in 0..<Self.mostDeletions {
+        for _ in 0..<Self.maxDeletions {
             let query = ItemQuery(path, in: self.drive, for: self.subject)
             let found = try await self.metadata.query(query, deadline: deadline).found
             guard let place = found?.place, place.isPresent, place.isSpelled(as: path),
@@ -133,7 +133,7 @@ struct DrivePaths {
             switch try await self.metadata.submit(command, deadline: deadline) {
             case .itemChanged, .driveRefused(.noSuchItem): return
             case .driveRefused(.changed) where precondition == .none: continue
-            case .driveRefused(let refusal): throw self.fault(of: refusal)
+            case .driveRefused(let refusal): throw self.error(of: refusal)
             case .bucketReplaced, .chunkCondemned: throw .broken("a delete names no bytes")
             }
         }
@@ -141,7 +141,7 @@ struct DrivePaths {
     }
 
     /// Makes an empty folder.
-    func makeFolder(_ key: ObjectKey, deadline: Instant) async throws(AccessFault) -> Item {
+    func makeFolder(_ key: ObjectKey, deadline: Instant) async throws(AccessError) -> Item {
         let command = CreateFolder(
             try Self.path(key), in: self.drive, by: self.subject, makesFolders: true)
         let place = try self.place(
@@ -151,10 +151,10 @@ struct DrivePaths {
     }
 
     /// What a command stored, or why it stored nothing.
-    func place(storedBy outcome: DriveOutcome) throws(AccessFault) -> LocatedItem {
+    func place(storedBy outcome: DriveOutcome) throws(AccessError) -> LocatedItem {
         switch outcome {
         case .itemChanged(let place): return place
-        case .driveRefused(let refusal): throw self.fault(of: refusal)
+        case .driveRefused(let refusal): throw self.error(of: refusal)
         case .bucketReplaced, .chunkCondemned: throw .unavailable("the body came too slowly")
         }
     }
@@ -162,7 +162,7 @@ struct DrivePaths {
     /// The head of a file that was stored, once it has this key.
     func head(
         of place: LocatedItem, named key: ObjectKey, deadline: Instant
-    ) async throws(AccessFault) -> ObjectHead {
+    ) async throws(AccessError) -> ObjectHead {
         guard let file = place.item.file else { throw .broken("a folder was stored as a file") }
         try await self.spell(place, as: key, deadline: deadline)
         return file.head
@@ -174,7 +174,7 @@ struct DrivePaths {
     /// last writer decides, so that the client finds its key in the next listing.
     private func spell(
         _ place: LocatedItem, as key: ObjectKey, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let path = try Self.path(key)
         guard !place.isSpelled(as: path) else { return }
         var folder = ItemNumber.root
@@ -190,7 +190,7 @@ struct DrivePaths {
         }
     }
 
-    private func fault(of refusal: DriveRefusal) -> AccessFault {
+    private func error(of refusal: DriveRefusal) -> AccessError {
         switch refusal {
         case .noSuchDrive: .noSuchBucket(self.drive)
         case .noSuchItem, .folderGone: .noSuchKey

@@ -23,17 +23,17 @@ package final class LiveSubject: Sendable {
         self.state = Mutex(State(subject: subject, read: objects.environment.now))
     }
 
-    /// Throws `.forbidden` if the person has been disabled.
-    package func latest(deadline: Instant) async throws(AccessFault) -> Subject {
+    /// Throws `.forbidden` if the user has been disabled.
+    package func latest(deadline: Instant) async throws(AccessError) -> Subject {
         let now = self.environment.now
         var (subject, read) = self.state.withLock { ($0.subject, $0.read) }
         guard now - read >= Self.lifetime else { return subject }
-        let found = try await self.metadata.query(PersonQuery(subject.person), deadline: deadline)
-        if let person = found.found {
-            guard !person.isDisabled else { throw .forbidden }
-            subject.teams = person.teams
+        let found = try await self.metadata.query(UserQuery(subject.user), deadline: deadline)
+        if let user = found.found {
+            guard !user.isDisabled else { throw .forbidden }
+            subject.teams = user.teams
         } else if !subject.teams.isEmpty {
-            // Owners of access keys need not be people. Members of teams are.
+            // Owners of access keys need not be users. Members of teams are.
             throw .forbidden
         }
         self.state.withLock { $0 = State(subject: subject, read: now) }

@@ -38,9 +38,9 @@ enum CurrentObject: Sendable {
     private static let stringBytes = 32
 
     private static func sizeBytes(of head: ObjectHead) -> Int {
-        let fields = head.attributes.headers + head.attributes.metadata
-        return 256 + head.checksums.count * 96 + ObjectField.sizeBytes(of: fields)
-            + fields.count * 2 * Self.stringBytes
+        let headers = head.attributes.headers + head.attributes.metadata
+        return 256 + head.checksums.count * 96 + ObjectHeader.sizeBytes(of: headers)
+            + headers.count * 2 * Self.stringBytes
     }
 
     private static func sizeBytes(of content: Content) -> Int {

@@ -29,9 +29,9 @@ final class CurrentObjects: Sendable {
     /// - Parameter withContent: whether the caller will read its bytes.
     func find(
         _ object: HashedObject, withContent: Bool, age: ReadAge, deadline: Instant
-    ) async throws(AccessFault) -> CurrentObject {
+    ) async throws(AccessError) -> CurrentObject {
         while true {
-            let group = try await self.metadata.asking { () throws(ClusterFault) in
+            let group = try await self.metadata.asking { () throws(ClusterError) in
                 try await self.metadata.cluster.owner(
                     of: object.name.bucket.slot, deadline: deadline)
             }
@@ -45,7 +45,7 @@ final class CurrentObjects: Sendable {
             let current = try await self.find(
                 object, in: group, withContent: withContent, deadline: deadline)
             if let current { return current }
-            try await self.metadata.asking { () throws(ClusterFault) in
+            try await self.metadata.asking { () throws(ClusterError) in
                 try await self.metadata.cluster.slotMoved(deadline: deadline)
             }
         }
@@ -57,20 +57,20 @@ final class CurrentObjects: Sendable {
     /// read index, and callers share that question. Otherwise the leader sends the object.
     private func find(
         _ object: HashedObject, in group: GroupID, withContent: Bool, deadline: Instant
-    ) async throws(AccessFault) -> CurrentObject? {
+    ) async throws(AccessError) -> CurrentObject? {
         let query = AnyQuery(
             ObjectQuery(object.name.key, in: object.name.bucket, withManifest: withContent))
         if await self.hasCandidate(
             object, in: group, query, withContent: withContent, deadline: deadline)
         {
-            let index = try await self.metadata.asking { () throws(ClusterFault) in
+            let index = try await self.metadata.asking { () throws(ClusterError) in
                 try await self.heads.readIndex(of: group, deadline: deadline)
             }
             let known = await self.heads.find(
                 object, in: group, through: index, withContent: withContent)
             if let known { return known }
         }
-        let (answer, applied) = try await self.metadata.asking { () throws(ClusterFault) in
+        let (answer, applied) = try await self.metadata.asking { () throws(ClusterError) in
             try await self.metadata.cluster.queryLeader(query, in: group, deadline: deadline)
         }
         if case .slotNotOwned = answer { return nil }
@@ -97,7 +97,7 @@ final class CurrentObjects: Sendable {
         guard let (answer, applied) = self.metadata.cluster.ownReplicaNow(query, in: group) else {
             return false
         }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let current: CurrentObject
             switch answer.result(of: ObjectQuery.self) {
             case .found(let found):
@@ -117,7 +117,7 @@ final class CurrentObjects: Sendable {
     /// of a larger one as it is.
     func open(
         _ object: FoundObject, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> CurrentObject {
+    ) async throws(AccessError) -> CurrentObject {
         let head = object.head
         switch object.manifest {
         case nil: return .present(head, .unknown)

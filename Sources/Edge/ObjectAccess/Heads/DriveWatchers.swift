@@ -33,7 +33,7 @@ package final class DriveWatchers: Sendable {
     /// Begins to watch drives. Whatever changes from now on is noticed, until the caller ends the watch.
     package func watch(
         _ drives: [BucketName], deadline: Instant
-    ) async throws(ClusterFault) -> DriveWatch {
+    ) async throws(ClusterError) -> DriveWatch {
         var groups = Set<GroupID>()
         for drive in drives {
             groups.insert(try await self.cluster.owner(of: drive.slot, deadline: deadline))
@@ -97,7 +97,7 @@ package final class DriveWatchers: Sendable {
     private func look(_ watches: [DriveWatch]) async {
         var groups: Set<GroupID> = []
         for slot in Set(watches.flatMap { $0.drives.values.map(\.slot) }) {
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 groups.insert(
                     try await self.cluster.owner(
                         of: slot, deadline: self.cluster.loop.now + Self.sweepPeriod))

@@ -15,7 +15,7 @@ extension ObjectAccess {
     /// whether it was a delete marker.
     package func delete(
         _ version: VersionName, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> Bool {
+    ) async throws(AccessError) -> Bool {
         let delete = DeleteVersion(bucket: bucket, key: key, version: version)
         switch try await self.metadata.submit(delete, deadline: deadline) {
         case .versionDeleted(let wasMarker): return wasMarker
@@ -26,7 +26,7 @@ extension ObjectAccess {
     /// One page of a listing. A page shows every write that was acknowledged before the call.
     package func list(
         _ list: ListVersions, deadline: Instant
-    ) async throws(AccessFault) -> VersionPage {
+    ) async throws(AccessError) -> VersionPage {
         switch try await self.metadata.query(VersionsQuery(list), deadline: deadline) {
         case .found(let page): return page
         case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)
@@ -36,7 +36,7 @@ extension ObjectAccess {
     /// The delete marker that hides a key's versions; nil if none does.
     package func deleteMarker(
         hiding key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> VersionID? {
+    ) async throws(AccessError) -> VersionID? {
         let list = ListVersions(bucket: bucket, prefix: key.utf8, limit: 1)
         let first = try await self.list(list, deadline: deadline).entries.first
         guard let first, first.key == key, case .deleteMarker(_, let marker, _) = first.content

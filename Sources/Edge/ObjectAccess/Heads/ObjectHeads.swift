@@ -16,12 +16,12 @@ import Telemetry
 final class ObjectHeads: Sendable {
     /// How long a reader waits for the stream to reach its read index. After that the stream counts
     /// as lagging, and the reader asks the leader.
-    private static let patience: Duration = .milliseconds(100)
+    private static let timeout: Duration = .milliseconds(100)
     /// How long readers do not wait for a lagging stream.
     private static let lagTime: Duration = .milliseconds(250)
     /// The replica holds the question open until it has news. This includes the way there and back.
     private static let followTimeout: Duration = .seconds(2)
-    private static let pauseAfterFault: Duration = .milliseconds(50)
+    private static let pauseAfterError: Duration = .milliseconds(50)
     /// The edge stops following a group that no request has used for this long.
     private static let idleTime: Duration = .seconds(60)
     /// The time limit for one read index.
@@ -29,7 +29,7 @@ final class ObjectHeads: Sendable {
     /// How often the edge confirms names that may be a little old, while requests use them.
     private static let renewalAge: Duration = .seconds(1)
 
-    private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterFault>, Never>
+    private typealias RoundWaiter = UnsafeContinuation<Result<LogIndex, ClusterError>, Never>
 
     private struct Group: Sendable {
         var rounds = SharedRounds<RoundWaiter>()
@@ -110,7 +110,7 @@ final class ObjectHeads: Sendable {
             guard let found, found.value.tellsContent || !withContent else { break }
             if found.through >= index { return self.counted(found.value) }
             guard mayWait, !lags, let waiters else { break }
-            guard await waiters.wait(for: index, atMost: Self.patience, on: self.cluster.loop)
+            guard await waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop)
             else {
                 self.streamLags(group)
                 break
@@ -178,7 +178,7 @@ final class ObjectHeads: Sendable {
     /// question.
     func readIndex(
         of group: GroupID, deadline: Instant
-    ) async throws(ClusterFault) -> LogIndex {
+    ) async throws(ClusterError) -> LogIndex {
         while true {
             let answer = await withUnsafeContinuation { (waiter: RoundWaiter) in
                 let now = self.environment.now
@@ -190,10 +190,10 @@ final class ObjectHeads: Sendable {
             }
             switch answer {
             case .success(let index): return index
-            case .failure(let fault):
-                guard case .unavailable = fault, self.environment.now < deadline,
+            case .failure(let error):
+                guard case .unavailable = error, self.environment.now < deadline,
                     !Task.isCancelled
-                else { throw fault }
+                else { throw error }
             }
         }
     }
@@ -201,8 +201,8 @@ final class ObjectHeads: Sendable {
     private func askForAll(of group: GroupID) async {
         while self.state.withLock({ $0.groups[group]?.rounds.begin() ?? false }) {
             let asked = self.environment.now
-            let answer: Result<LogIndex, ClusterFault>
-            do throws(ClusterFault) {
+            let answer: Result<LogIndex, ClusterError>
+            do throws(ClusterError) {
                 answer = .success(
                     try await self.cluster.readIndex(
                         of: group, deadline: asked + Self.roundTimeout))
@@ -222,12 +222,12 @@ final class ObjectHeads: Sendable {
     private func renew(_ group: GroupID) async {
         defer { self.state.withLock { $0.groups[group]?.isBeingRenewed = false } }
         let index: LogIndex
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             index = try await self.readIndex(
                 of: group, deadline: self.environment.now + Self.roundTimeout)
         } catch { return }
         guard let waiters = self.state.withLock({ $0.groups[group]?.waiters }) else { return }
-        if await !waiters.wait(for: index, atMost: Self.patience, on: self.cluster.loop) {
+        if await !waiters.wait(for: index, atMost: Self.timeout, on: self.cluster.loop) {
             self.streamLags(group)
         }
     }
@@ -269,7 +269,7 @@ final class ObjectHeads: Sendable {
     private func follow(_ group: GroupID, as follower: UInt64) async {
         while let (node, after) = self.nextQuestion(about: group, follower) {
             var isAnswered = false
-            do throws(CallFault) {
+            do throws(CallError) {
                 let answer = try await self.cluster.follow(
                     group, after: after, at: node,
                     deadline: self.environment.now + Self.followTimeout)
@@ -289,7 +289,7 @@ final class ObjectHeads: Sendable {
                 guard state.groups[group]?.follower == follower else { return }
                 state.groups[group]?.source.failed(at: now)
             }
-            do { try await self.cluster.loop.sleep(for: Self.pauseAfterFault) } catch {
+            do { try await self.cluster.loop.sleep(for: Self.pauseAfterError) } catch {
                 return self.stopFollowing(group, follower)
             }
         }

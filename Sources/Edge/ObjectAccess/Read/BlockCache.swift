@@ -24,7 +24,7 @@ package final class BlockCache: Sendable {
         }
     }
 
-    private typealias Outcome = Result<[UInt8], AccessFault>
+    private typealias Outcome = Result<[UInt8], AccessError>
     /// Receives nil if the fetch was cancelled. Then one of the waiting readers fetches.
     private typealias Waiter = UnsafeContinuation<Outcome?, Never>
 
@@ -34,7 +34,7 @@ package final class BlockCache: Sendable {
         /// Blocks that a reader fetches, with the other readers that wait for them.
         var fetching: [Key: [Waiter]] = [:]
         /// Blocks of which a reader recently needed a part.
-        var touched = SieveCache<Key, Void>(capacityBytes: BlockCache.mostTouched)
+        var touched = SieveCache<Key, Void>(capacityBytes: BlockCache.maxTouched)
     }
 
     private enum Found {
@@ -47,12 +47,12 @@ package final class BlockCache: Sendable {
     /// blocks would evict each other.
     let blocksAhead: Int
     /// How many blocks a reader may fetch ahead if it still has to wait for them.
-    let mostBlocksAhead: Int
-    private static let usualBlocksAhead = 2
+    let maxBlocksAhead: Int
+    private static let defaultBlocksAhead = 2
     private static let largestWindow = 8
-    private static let leastBlocksToReadAhead = 8
+    private static let minBlocksToReadAhead = 8
     /// The size of `State.touched`.
-    private static let mostTouched = 8192
+    private static let maxTouched = 8192
     /// The memory of an entry besides its bytes.
     private static let overheadBytes = 128
 
@@ -65,11 +65,11 @@ package final class BlockCache: Sendable {
         self.state = Mutex(State(blocks: SieveCache(capacityBytes: capacityBytes)))
         self.counters = counters
         let blocks = capacityBytes / Self.blockBytes
-        let isLarge = blocks >= Self.leastBlocksToReadAhead
-        self.blocksAhead = isLarge ? Self.usualBlocksAhead : 0
-        self.mostBlocksAhead =
+        let isLarge = blocks >= Self.minBlocksToReadAhead
+        self.blocksAhead = isLarge ? Self.defaultBlocksAhead : 0
+        self.maxBlocksAhead =
             isLarge
-            ? max(Self.usualBlocksAhead, min(Self.largestWindow, blocks / 8)) : 0
+            ? max(Self.defaultBlocksAhead, min(Self.largestWindow, blocks / 8)) : 0
     }
 
     /// Readers hold `bytes` more than before, so the cache must shrink by as much; negative if they
@@ -83,8 +83,8 @@ package final class BlockCache: Sendable {
 
     /// Returns the block from the cache, from a fetch that another reader began, or from `fetch`.
     package func block(
-        _ key: Key, fetch: () async throws(AccessFault) -> [UInt8]
-    ) async throws(AccessFault) -> [UInt8] {
+        _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
+    ) async throws(AccessError) -> [UInt8] {
         while true {
             switch self.find(key) {
             case .block(let block):
@@ -95,7 +95,7 @@ package final class BlockCache: Sendable {
                 if let outcome = await self.wait(for: key) { return try outcome.get() }
             case .fetch:
                 self.counters.blockMisses.add()
-                do throws(AccessFault) {
+                do throws(AccessError) {
                     let block = try await fetch()
                     self.finish(key, .success(block))
                     return block
@@ -132,7 +132,7 @@ package final class BlockCache: Sendable {
     /// Fetches a block that a reader will need soon, unless it is cached or being fetched. Readers
     /// that need it meanwhile wait for this fetch.
     package func fetchAhead(
-        _ key: Key, fetch: () async throws(AccessFault) -> [UInt8]
+        _ key: Key, fetch: () async throws(AccessError) -> [UInt8]
     ) async {
         let isWanted = self.state.withLock { state in
             guard !state.blocks.contains(key), state.fetching[key] == nil else { return false }
@@ -141,7 +141,7 @@ package final class BlockCache: Sendable {
         }
         guard isWanted else { return }
         self.counters.blockMisses.add()
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let block = try await fetch()
             self.finish(key, .success(block))
         } catch {
@@ -153,8 +153,8 @@ package final class BlockCache: Sendable {
     /// cancelled, that says nothing about the block, so another reader tries. Any other fault goes
     /// to all of them at once. If each tried in turn, the last would wait for all the others'
     /// timeouts.
-    private static func outcome(of fault: AccessFault) -> Outcome? {
-        Task.isCancelled ? nil : .failure(fault)
+    private static func outcome(of error: AccessError) -> Outcome? {
+        Task.isCancelled ? nil : .failure(error)
     }
 
     private func find(_ key: Key) -> Found {

@@ -19,14 +19,14 @@ package protocol ChunkSource: Sendable {
     /// Returns the run with the byte at `position`, which is less than the version's size.
     func run(
         at position: UInt64, deadline: Instant
-    ) async throws(AccessFault) -> ChunkRun
+    ) async throws(AccessError) -> ChunkRun
 }
 
 /// The chunks of a version whose manifest lists them all.
 struct ListedChunks: ChunkSource {
     let chunks: [ChunkReference]
 
-    func run(at position: UInt64, deadline: Instant) async throws(AccessFault) -> ChunkRun {
+    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
         ChunkRun(start: 0, chunks: self.chunks)
     }
 }

@@ -27,14 +27,14 @@ package struct FrameAssembly {
     /// - Returns: the frames of `asked` that the answer lacks, and why.
     package mutating func take(
         _ asked: Range<Int>, lengths: [Int], body: [[UInt8]]
-    ) -> [(frame: Int, fault: ChunkFault)] {
+    ) -> [(frame: Int, error: ChunkError)] {
         guard lengths.count == asked.count,
             lengths.reduce(0, +) == body.reduce(0, { $0 + $1.count })
         else { return asked.map { ($0, .notAuthentic(self.places.name, frame: $0)) } }
         let sent = SentFrames(frames: asked, lengths: lengths, body: body)
         let places = self.places
         var proven = self.isProven
-        var bad: [(frame: Int, fault: ChunkFault)] = []
+        var bad: [(frame: Int, error: ChunkError)] = []
         if proven.isEmpty {
             proven = [Bool](repeating: false, count: places.frames.count)
             let size = places.plainRange.count
@@ -94,8 +94,8 @@ private struct FramePlaces {
     /// Decrypts the frames that have not arrived before into their places.
     func fill(
         _ output: UnsafeMutableRawBufferPointer, with sent: SentFrames, _ proven: inout [Bool]
-    ) -> [(frame: Int, fault: ChunkFault)] {
-        var bad: [(frame: Int, fault: ChunkFault)] = []
+    ) -> [(frame: Int, error: ChunkError)] {
+        var bad: [(frame: Int, error: ChunkError)] = []
         var cursor = PieceCursor(sent.body)
         for (frame, length) in zip(sent.frames, sent.lengths) {
             guard length > 0 else {

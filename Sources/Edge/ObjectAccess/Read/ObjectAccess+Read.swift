@@ -11,7 +11,7 @@ extension ObjectAccess {
     package func head(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         deadline: Instant
-    ) async throws(AccessFault) -> ObjectHead {
+    ) async throws(AccessError) -> ObjectHead {
         let found = try await self.find(
             object, version, withContent: false, age: age, deadline: deadline)
         guard case .present(let head, _) = found else { throw .noSuchKey }
@@ -21,7 +21,7 @@ extension ObjectAccess {
     private func find(
         _ object: HashedObject, _ version: VersionName?, withContent: Bool, age: ReadAge,
         deadline: Instant
-    ) async throws(AccessFault) -> CurrentObject {
+    ) async throws(AccessError) -> CurrentObject {
         // Signed links don't lead into drives yet, and have their own rules for silent metadata.
         if age == .current,
             let paths = try await self.paths(in: object.name.bucket, deadline: deadline)
@@ -56,7 +56,7 @@ extension ObjectAccess {
     package func read(
         _ object: HashedObject, version: VersionName? = nil, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> ObjectReader {
+    ) async throws(AccessError) -> ObjectReader {
         let found = try await self.find(
             object, version, withContent: true, age: age, deadline: deadline)
         return try await self.read(found, in: object.name.bucket, on: loop, deadline: deadline)
@@ -67,14 +67,14 @@ extension ObjectAccess {
     /// - Parameter loop: the caller's.
     package func read(
         _ version: FoundObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> ObjectReader {
+    ) async throws(AccessError) -> ObjectReader {
         let object = try await self.currentObjects.open(version, in: bucket, deadline: deadline)
         return try await self.read(object, in: bucket, on: loop, deadline: deadline)
     }
 
     private func read(
         _ object: CurrentObject, in bucket: BucketName, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> ObjectReader {
+    ) async throws(AccessError) -> ObjectReader {
         guard case .present(let head, let content) = object else { throw .noSuchKey }
         let open = try await self.buckets.open(bucket, deadline: deadline, sealing: head.sealedFor)
         return try ObjectReader(
@@ -85,7 +85,7 @@ extension ObjectAccess {
     /// The same for a name that the caller uses once.
     package func head(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current, deadline: Instant
-    ) async throws(AccessFault) -> ObjectHead {
+    ) async throws(AccessError) -> ObjectHead {
         try await self.head(HashedObject(key, in: bucket), age: age, deadline: deadline)
     }
 
@@ -93,14 +93,14 @@ extension ObjectAccess {
     package func read(
         _ key: ObjectKey, in bucket: BucketName, age: ReadAge = .current,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> ObjectReader {
+    ) async throws(AccessError) -> ObjectReader {
         try await self.read(HashedObject(key, in: bucket), age: age, on: loop, deadline: deadline)
     }
 
     /// A named version, always from its group: this edge remembers only current ones.
     private func version(
         _ version: VersionName, of name: ObjectName, withContent: Bool, deadline: Instant
-    ) async throws(AccessFault) -> CurrentObject {
+    ) async throws(AccessError) -> CurrentObject {
         let query = VersionQuery(
             version, of: name.key, in: name.bucket, withManifest: withContent)
         switch try await self.metadata.query(query, deadline: deadline) {

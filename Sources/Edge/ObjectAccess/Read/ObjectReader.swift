@@ -56,13 +56,13 @@ package final class ObjectReader {
         self.source = source
         self.range = 0..<head.size
         self.rest = self.range
-        self.ahead = ReadAhead(blocks: access.cache.blocksAhead, most: access.cache.mostBlocksAhead)
+        self.ahead = ReadAhead(blocks: access.cache.blocksAhead, most: access.cache.maxBlocksAhead)
     }
 
     convenience init(
         head: ObjectHead, content: CurrentObject.Content, access: ObjectAccess,
         bucket: OpenBucketKey, loop: any EventLoop
-    ) throws(AccessFault) {
+    ) throws(AccessError) {
         let source: any ChunkSource
         var inline: [UInt8]?
         var table: PartTable?
@@ -103,7 +103,7 @@ package final class ObjectReader {
     ///   - limit: the most parts to return.
     package func listParts(
         from first: PartNumber, limit: Int, deadline: Instant
-    ) async throws(AccessFault) -> [ListedPart] {
+    ) async throws(AccessError) -> [ListedPart] {
         guard let table = self.parts else { return [] }
         var parts: [ListedPart] = []
         var next: PartNumber? = first
@@ -118,7 +118,7 @@ package final class ObjectReader {
     }
 
     /// Returns the next bytes, or nil at the end. The caller must have sent the part before.
-    package func next() async throws(AccessFault) -> ArraySlice<UInt8>? {
+    package func next() async throws(AccessError) -> ArraySlice<UInt8>? {
         self.share = nil
         self.ahead.asked(at: self.loop.now)
         guard !self.rest.isEmpty else { return nil }
@@ -140,7 +140,7 @@ package final class ObjectReader {
     private var deadline: Instant { self.access.callDeadline }
 
     /// The block of the next byte.
-    private func place() async throws(AccessFault) -> BlockWalk.Place {
+    private func place() async throws(AccessError) -> BlockWalk.Place {
         let position = self.rest.lowerBound
         if let place = self.walk?.place(at: position) { return place }
         // A run has half a gigabyte or more, so the pause between two runs does not matter.
@@ -155,7 +155,7 @@ package final class ObjectReader {
 
     // MARK: Parts
 
-    private func part(of place: BlockWalk.Place) async throws(AccessFault) -> ArraySlice<UInt8> {
+    private func part(of place: BlockWalk.Place) async throws(AccessError) -> ArraySlice<UInt8> {
         let wanted = self.rest.clamped(to: place.range)
         let cache = self.access.cache
         // False if the beginning of the block was sent already. It would be fetched a second time.
@@ -178,7 +178,7 @@ package final class ObjectReader {
     /// Reads only the next frame, because other readers hold much memory.
     private func pressedPart(
         _ wanted: Range<UInt64>, _ place: BlockWalk.Place
-    ) async throws(AccessFault) -> ArraySlice<UInt8> {
+    ) async throws(AccessError) -> ArraySlice<UInt8> {
         self.access.counters.reads.partsPressed.add()
         guard
             let share = await self.access.readBudget.takeFrame(by: self.deadline, on: self.loop)
@@ -197,7 +197,7 @@ package final class ObjectReader {
 
     private func cut(
         _ wanted: Range<UInt64>, from block: [UInt8], _ place: BlockWalk.Place
-    ) throws(AccessFault) -> ArraySlice<UInt8> {
+    ) throws(AccessError) -> ArraySlice<UInt8> {
         guard block.count == place.range.count else {
             throw .broken("chunk \(place.chunk.name) is not as long as its manifest says")
         }
@@ -213,7 +213,7 @@ package final class ObjectReader {
     /// Fetches only the frames that hold the range, without the cache.
     private func frames(
         of wanted: Range<UInt64>, _ place: BlockWalk.Place
-    ) async throws(AccessFault) -> ArraySlice<UInt8> {
+    ) async throws(AccessError) -> ArraySlice<UInt8> {
         let (frames, offset) = place.frames(covering: wanted)
         let plain = try await self.access.chunkReader.read(
             .init(
@@ -225,16 +225,16 @@ package final class ObjectReader {
 
     /// Returns a block. If the caller's task is cancelled, cancels the fetches ahead too, because
     /// the caller may be waiting for one of them.
-    private func block(_ place: BlockWalk.Place) async throws(AccessFault) -> [UInt8] {
+    private func block(_ place: BlockWalk.Place) async throws(AccessError) -> [UInt8] {
         let (access, bucket, loop) = (self.access, self.bucket, self.loop)
         if let block = access.cache.blockNow(place.key) { return block }
         let ahead = self.ahead.tasks
         let began = loop.now
-        let result: Result<[UInt8], AccessFault> = await withTaskCancellationHandler {
-            do throws(AccessFault) {
+        let result: Result<[UInt8], AccessError> = await withTaskCancellationHandler {
+            do throws(AccessError) {
                 return .success(
                     try await access.cache.block(place.key) {
-                        () async throws(AccessFault) -> [UInt8] in
+                        () async throws(AccessError) -> [UInt8] in
                         try await Self.fetch(place, bucket, through: access, on: loop)
                     })
             } catch { return .failure(error) }
@@ -249,7 +249,7 @@ package final class ObjectReader {
     private static func fetch(
         _ place: BlockWalk.Place, _ bucket: OpenBucketKey, through access: ObjectAccess,
         on loop: any EventLoop
-    ) async throws(AccessFault) -> [UInt8] {
+    ) async throws(AccessError) -> [UInt8] {
         try await access.chunkReader.read(
             .init(
                 frames: place.frames(covering: place.range).frames, chunk: place.chunk,
@@ -274,7 +274,7 @@ package final class ObjectReader {
             self.ahead.bring(next.range) {
                 loop.spawn {
                     await access.cache.fetchAhead(next.key) {
-                        () async throws(AccessFault) -> [UInt8] in
+                        () async throws(AccessError) -> [UInt8] in
                         // The share counts the block until the cache does.
                         defer { withExtendedLifetime(share) {} }
                         return try await Self.fetch(next, bucket, through: access, on: loop)

@@ -28,7 +28,7 @@ final class PartedChunks: ChunkSource {
         self.metadata = metadata
     }
 
-    func run(at position: UInt64, deadline: Instant) async throws(AccessFault) -> ChunkRun {
+    func run(at position: UInt64, deadline: Instant) async throws(AccessError) -> ChunkRun {
         guard let place = self.parts.part(at: position - self.start) else {
             throw .broken("manifest \(self.manifest) is shorter than its version")
         }
@@ -53,7 +53,7 @@ final class PartedChunks: ChunkSource {
     /// gap, and about a row of chunks at most.
     private func run(
         of rows: [ManifestPart], from first: PartTable.Place
-    ) throws(AccessFault) -> ChunkRun {
+    ) throws(AccessError) -> ChunkRun {
         var chunks: [ChunkReference] = []
         var place = first
         for row in rows where chunks.count < CatalogLimits.chunksPerRow {
@@ -73,7 +73,7 @@ final class PartedChunks: ChunkSource {
 
     private func open(
         _ id: ManifestID, at place: PartTable.Place, deadline: Instant
-    ) async throws(AccessFault) -> PartedChunks {
+    ) async throws(AccessError) -> PartedChunks {
         let query = ManifestQuery(id, in: self.bucket)
         switch try await self.metadata.query(query, deadline: deadline) {
         case .found(.parts(let parts)) where parts.sizeBytes == place.sizeBytes:
@@ -91,7 +91,7 @@ extension Metadata {
     /// A page of the rows of a manifest's parts, from a number on; none at the end.
     func parts(
         of manifest: ManifestID, in bucket: BucketName, from first: PartNumber, deadline: Instant
-    ) async throws(AccessFault) -> [ManifestPart] {
+    ) async throws(AccessError) -> [ManifestPart] {
         let query = ManifestPartsQuery(
             manifest, in: bucket, from: first, limit: CatalogLimits.partRowsPerPage)
         switch try await self.query(query, deadline: deadline) {

@@ -16,9 +16,9 @@ final class BadCopyFiling: Sendable {
     }
 
     /// The most copies that wait to be reported.
-    static let mostWaiting = 256
+    static let maxWaiting = 256
     /// The most reported copies to remember.
-    static let mostRemembered = 4096
+    static let maxRemembered = 4096
     /// A copy is not reported again for this long.
     static let rememberedFor = Duration.seconds(600)
     /// The shortest time between two reports of one edge.
@@ -28,7 +28,7 @@ final class BadCopyFiling: Sendable {
         var waiting: [BadCopy] = []
         /// When each copy entered the queue.
         var remembered = SieveCache<BadCopy, Instant>(
-            capacityBytes: BadCopyFiling.mostRemembered)
+            capacityBytes: BadCopyFiling.maxRemembered)
         var isSending = false
     }
 
@@ -48,7 +48,7 @@ final class BadCopyFiling: Sendable {
             if let before = state.remembered.value(for: copy), now - before < Self.rememberedFor {
                 return false
             }
-            guard state.waiting.count < Self.mostWaiting else {
+            guard state.waiting.count < Self.maxWaiting else {
                 self.counters.badCopiesNotFiled.add()
                 return false
             }
@@ -64,7 +64,7 @@ final class BadCopyFiling: Sendable {
     private func send(on loop: any EventLoop) async {
         while let copy = self.next() {
             let deadline = loop.now + self.cluster.settings.callTimeout
-            do throws(ClusterFault) {
+            do throws(ClusterError) {
                 _ = try await self.cluster.submit(
                     FileBadCopy(chunk: copy.chunk, node: copy.node), deadline: deadline)
                 self.counters.badCopiesFiled.add()

@@ -41,7 +41,7 @@ final class ChunkReader: Sendable {
     private enum Event: Sendable {
         /// The sealed size of each requested frame, and the bytes.
         case answered(NodeID, lengths: [Int], body: [[UInt8]])
-        case failed(NodeID, ChunkFault, isStoreAtFault: Bool)
+        case failed(NodeID, ChunkError, isStoreAtFault: Bool)
         /// The store is slower than its 95th percentile.
         case late(NodeID)
         case overdue(NodeID)
@@ -52,9 +52,9 @@ final class ChunkReader: Sendable {
     /// row names.
     func read(
         _ wanted: Wanted, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> [UInt8] {
+    ) async throws(AccessError) -> [UInt8] {
         let copies = self.rankedCopies(of: wanted.chunk)
-        do throws(AccessFault) {
+        do throws(AccessError) {
             return try await self.read(wanted, from: copies, on: loop, deadline: deadline)
         } catch {
             guard case .unreadable = error else { throw error }
@@ -70,7 +70,7 @@ final class ChunkReader: Sendable {
     /// The nodes that have a copy by the chunk's row; none if metadata does not answer.
     private func holders(of wanted: Wanted, deadline: Instant) async -> [NodeID] {
         let key = ChunkKey(slot: wanted.slot, name: wanted.chunk.name)
-        do throws(ClusterFault) {
+        do throws(ClusterError) {
             guard case .present(let row) = try await self.cluster.state(of: key, deadline: deadline)
             else { return [] }
             return row.nodes
@@ -79,7 +79,7 @@ final class ChunkReader: Sendable {
 
     private func read(
         _ wanted: Wanted, from copies: [NodeID], on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> [UInt8] {
+    ) async throws(AccessError) -> [UInt8] {
         let chunk = wanted.chunk
         guard let layout = SealedLayout(plainBytes: Int(chunk.plainLength)),
             !wanted.frames.isEmpty, wanted.frames.upperBound <= layout.frameCount
@@ -95,9 +95,9 @@ final class ChunkReader: Sendable {
                 guard let next else { return }
                 asked.append((next, self.environment.now))
                 group.addTask { await self.ask(next, of: chunk, by: deadline) }
-                let patience = self.scores.readPatience(with: next.node)
+                let timeout = self.scores.readTimeout(with: next.node)
                 group.addTask {
-                    do { try await loop.sleep(for: patience.hedge) } catch {}
+                    do { try await loop.sleep(for: timeout.hedge) } catch {}
                     return .late(next.node)
                 }
             }
@@ -111,18 +111,18 @@ final class ChunkReader: Sendable {
                     let bad = assembly.take(entry.ask.frames, lengths: lengths, body: body)
                     self.note(bad)
                     ask(read.answered(by: node, bad: bad))
-                case .failed(let node, let fault, let isStoreAtFault):
+                case .failed(let node, let error, let isStoreAtFault):
                     self.counters.copiesFailed.add()
                     if isStoreAtFault {
                         self.scores.disappointed(by: node, at: self.environment.now)
                     }
-                    ask(read.failed(node, fault))
+                    ask(read.failed(node, error))
                 case .late(let node):
                     guard read.isWaiting(for: node) else { continue }
                     ask(self.hedge(node, &read))
-                    let patience = self.scores.readPatience(with: node)
+                    let timeout = self.scores.readTimeout(with: node)
                     group.addTask {
-                        do { try await loop.sleep(for: patience.overdue - patience.hedge) } catch {}
+                        do { try await loop.sleep(for: timeout.overdue - timeout.hedge) } catch {}
                         return .overdue(node)
                     }
                 case .overdue(let node):
@@ -150,7 +150,7 @@ final class ChunkReader: Sendable {
     /// yet.
     private func conclude(
         _ read: ChunkRead, of name: ChunkName, _ asked: [(ask: ChunkRead.Ask, at: Instant)]
-    ) throws(AccessFault) {
+    ) throws(AccessError) {
         switch read.outcome {
         case .complete:
             let now = self.environment.now
@@ -181,11 +181,11 @@ final class ChunkReader: Sendable {
         return ask
     }
 
-    private func note(_ bad: [(frame: Int, fault: ChunkFault)]) {
+    private func note(_ bad: [(frame: Int, error: ChunkError)]) {
         guard !bad.isEmpty else { return }
         self.counters.copiesFailed.add()
-        for (_, fault) in bad {
-            switch fault {
+        for (_, error) in bad {
+            switch error {
             case .notAuthentic: self.counters.framesRefused.add()
             case .checksumMismatch: self.counters.framesRotten.add()
             case .missing, .device, .unreachable: break
@@ -202,19 +202,19 @@ final class ChunkReader: Sendable {
             head: ReadChunkRequest(name: name, frames: ask.frames).encoded)
         let node = ask.node
         let response: PeerResponse
-        do throws(CallFault) {
+        do throws(CallError) {
             response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
         } catch {
             return .failed(node, .unreachable(name, node), isStoreAtFault: !error.isOurs)
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             switch try ReadChunkAnswer(decoding: response.head) {
             case .found(chunk.sealedLength, let lengths):
                 return .answered(node, lengths: lengths.map { Int($0) }, body: response.body)
             case .found:
-                let fault = ChunkFault.notAuthentic(name, frame: ask.frames.lowerBound)
-                return .failed(node, fault, isStoreAtFault: false)
+                let failure = ChunkError.notAuthentic(name, frame: ask.frames.lowerBound)
+                return .failed(node, failure, isStoreAtFault: false)
             case .missing: return .failed(node, .missing(name), isStoreAtFault: false)
             case .device(let reason):
                 return .failed(node, .device(name, reason: reason), isStoreAtFault: true)
@@ -245,7 +245,7 @@ final class ChunkReader: Sendable {
     }
 }
 
-extension CallFault {
+extension CallError {
     /// Whether this node ended the call. That says nothing about the store.
     fileprivate var isOurs: Bool {
         switch self {

@@ -56,7 +56,7 @@ final class ChunkWriter: Sendable {
     /// them has it durably. `placedBy` is the layout, or `.none` if a home has no copy yet.
     func write(
         _ chunk: SealedChunk, slot: Slot, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> (reference: ChunkReference, placedBy: LayoutVersion) {
+    ) async throws(AccessError) -> (reference: ChunkReference, placedBy: LayoutVersion) {
         guard let layout = self.cluster.layout else {
             throw .unavailable("this node does not know the layout yet")
         }
@@ -76,9 +76,9 @@ final class ChunkWriter: Sendable {
                 for node in nodes {
                     if !homes.contains(node) { self.counters.handoffWrites.add() }
                     group.addTask { await self.send(chunk, slot, to: node, deadline: deadline) }
-                    let patience = scores.patience(with: node, at: self.environment.now)
+                    let timeout = scores.timeout(with: node, at: self.environment.now)
                     group.addTask {
-                        do { try await loop.sleep(for: patience) } catch {}
+                        do { try await loop.sleep(for: timeout) } catch {}
                         return .late(node)
                     }
                 }
@@ -127,13 +127,13 @@ final class ChunkWriter: Sendable {
             kind: StoreCallKind.putChunk, head: put.encoded, body: chunk.sealed, isSealed: true)
         let begun = self.environment.now
         let response: PeerResponse
-        do throws(CallFault) {
+        do throws(CallError) {
             response = try await self.cluster.peers.call(
                 node, request, lane: .bulk, deadline: deadline)
         } catch {
             return .failed(node, "\(error)")
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             let answer = try PutChunkAnswer(decoding: response.head)
             switch answer {
             case .stored: break

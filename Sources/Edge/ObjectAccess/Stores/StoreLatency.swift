@@ -7,20 +7,20 @@ import Primitives
 /// same time, and reads ask other stores first. An answer in good time ends this early.
 package struct StoreLatency: Sendable {
     /// How long to wait for a store that has not answered often enough yet.
-    package static let initialPatience = Duration.seconds(1)
-    package static let leastPatience = Duration.milliseconds(100)
-    package static let mostPatience = Duration.seconds(3)
+    package static let initialTimeout = Duration.seconds(1)
+    package static let minTimeout = Duration.milliseconds(100)
+    package static let maxTimeout = Duration.seconds(3)
     /// When a read asks a second store, if the first has not answered often enough yet.
     package static let initialHedgeDelay = Duration.milliseconds(100)
     /// A second question costs more than it saves if it is sent earlier than this.
-    package static let leastHedgeDelay = Duration.milliseconds(2)
+    package static let minHedgeDelay = Duration.milliseconds(2)
     /// How long a store is suspect.
     package static let suspicion = Duration.seconds(5)
     /// How long an estimate is valid without a new answer. Without this limit a store that was slow
     /// once would never be asked again.
     package static let freshness = Duration.seconds(10)
     /// The number of answers from which the percentiles are good enough.
-    package static let leastObservations = 20
+    package static let minObservations = 20
 
     private var histogram = DecayingHistogram()
     /// The average, in which a new answer weighs an eighth (as in RFC 6298 §2).
@@ -32,7 +32,7 @@ package struct StoreLatency: Sendable {
 
     /// The store answered after this time.
     package mutating func observe(_ microseconds: Int, at now: Instant) {
-        if Duration.microseconds(microseconds) <= self.usualPatience { self.suspectUntil = nil }
+        if Duration.microseconds(microseconds) <= self.defaultTimeout { self.suspectUntil = nil }
         self.note(microseconds, at: now)
     }
 
@@ -69,21 +69,21 @@ package struct StoreLatency: Sendable {
     }
 
     /// How long a write waits before it also asks a stand-in.
-    package func patience(at now: Instant) -> Duration {
-        self.isSuspect(at: now) ? .zero : self.usualPatience
+    package func timeout(at now: Instant) -> Duration {
+        self.isSuspect(at: now) ? .zero : self.defaultTimeout
     }
 
     /// Twice the 99th percentile.
-    package var usualPatience: Duration {
-        guard let tail = self.histogram.quantile(percent: 99) else { return Self.initialPatience }
-        return min(max(.microseconds(2 * tail), Self.leastPatience), Self.mostPatience)
+    package var defaultTimeout: Duration {
+        guard let tail = self.histogram.quantile(percent: 99) else { return Self.initialTimeout }
+        return min(max(.microseconds(2 * tail), Self.minTimeout), Self.maxTimeout)
     }
 
     /// How long a read waits before it asks a second store: the 95th percentile.
     package var hedgeDelay: Duration {
-        guard self.histogram.count >= Self.leastObservations,
+        guard self.histogram.count >= Self.minObservations,
             let tail = self.histogram.quantile(percent: 95)
         else { return Self.initialHedgeDelay }
-        return min(max(.microseconds(tail), Self.leastHedgeDelay), self.usualPatience)
+        return min(max(.microseconds(tail), Self.minHedgeDelay), self.defaultTimeout)
     }
 }

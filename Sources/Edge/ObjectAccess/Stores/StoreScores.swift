@@ -25,18 +25,18 @@ final class StoreScores: Sendable {
     }
 
     /// How long a write waits for a store before it also asks another.
-    func patience(with node: NodeID, at now: Instant) -> Duration {
-        self.latencies.withLock { $0[node]?.patience(at: now) ?? StoreLatency.initialPatience }
+    func timeout(with node: NodeID, at now: Instant) -> Duration {
+        self.latencies.withLock { $0[node]?.timeout(at: now) ?? StoreLatency.initialTimeout }
     }
 
     /// How long a read waits for a store before it asks a second one, if the budget allows, and
     /// before it treats the first as failed.
-    func readPatience(with node: NodeID) -> (hedge: Duration, overdue: Duration) {
+    func readTimeout(with node: NodeID) -> (hedge: Duration, overdue: Duration) {
         self.latencies.withLock { latencies in
             guard let latency = latencies[node] else {
-                return (StoreLatency.initialHedgeDelay, StoreLatency.initialPatience)
+                return (StoreLatency.initialHedgeDelay, StoreLatency.initialTimeout)
             }
-            return (latency.hedgeDelay, latency.usualPatience)
+            return (latency.hedgeDelay, latency.defaultTimeout)
         }
     }
 

@@ -50,13 +50,13 @@ struct BodyDigests: Sendable {
     struct Finished: Sendable {
         let sha256: [UInt8]
         /// The MD5 in hexadecimal. S3 clients expect it as the entity tag of a plain PUT.
-        let entityTag: EntityTag
+        let etag: ObjectETag
         let checksums: [ObjectChecksum]
         let sizeBytes: UInt64
     }
 
     /// Returns the digests, or throws if the body does not match `stated`.
-    func finish(_ stated: StatedBody) throws(AccessFault) -> Finished {
+    func finish(_ stated: StatedBody) throws(AccessError) -> Finished {
         if let size = stated.sizeBytes, size != self.sizeBytes { throw .bodyIncomplete }
         let (md5, sha256) = self.whole.finish()
         if let wanted = stated.sha256, wanted != sha256 { throw .bodyMismatch(.sha256) }
@@ -71,11 +71,11 @@ struct BodyDigests: Sendable {
             guard wanted == Self.bigEndian(self.crc32c) else { throw .bodyMismatch(.crc32c) }
             checksums.append(ObjectChecksum(algorithm: .crc32c, value: wanted))
         }
-        guard let tag = EntityTag(Hex.encode(md5)) else {
+        guard let tag = ObjectETag(Hex.encode(md5)) else {
             throw .broken("a digest in hexadecimal is no entity tag")
         }
         return Finished(
-            sha256: sha256, entityTag: tag, checksums: checksums, sizeBytes: self.sizeBytes)
+            sha256: sha256, etag: tag, checksums: checksums, sizeBytes: self.sizeBytes)
     }
 
     private static func bigEndian(_ value: UInt32) -> [UInt8] {

@@ -22,7 +22,7 @@ struct BodyIntake {
     /// The memory that a chunk begins with. A chunk that ends early has at least as many bytes.
     private static let firstBytes = 16 << 10
     /// The most that a chunk grows by at once.
-    private static let mostStepBytes = 1 << 20
+    private static let maxStepBytes = 1 << 20
     /// If new memory takes longer than this to fill, the chunk next grows by only one frame.
     private static let quickFill: Duration = .seconds(1)
 
@@ -48,7 +48,7 @@ struct BodyIntake {
     /// - Parameter deadline: until when to wait for memory.
     mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessFault) -> Arrived {
+    ) async throws(AccessError) -> Arrived {
         var draft = ChunkDraft()
         let first = min(Self.firstBytes, self.roomLeft(in: draft))
         guard first > 0 else {
@@ -62,7 +62,7 @@ struct BodyIntake {
             throw .overloaded
         }
         draft.grow(by: first)
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let isLast = try await self.fill(&draft, under: ticket, from: source)
             let plainBytes = draft.plainBytes
             if plainBytes == 0 { self.writer.budget.release(ticket) }
@@ -85,7 +85,7 @@ struct BodyIntake {
     /// Reads until the chunk ends, and returns whether the body has ended too.
     private mutating func fill(
         _ draft: inout ChunkDraft, under ticket: ByteBudget.Ticket, from source: any BodySource
-    ) async throws(AccessFault) -> Bool {
+    ) async throws(AccessError) -> Bool {
         let begun = self.loop.now
         var stepBegun = begun
         var step = Self.firstBytes
@@ -95,7 +95,7 @@ struct BodyIntake {
                 if room == 0 { return try await self.hasEnded(source) }
                 let now = self.loop.now
                 let isQuick = now - stepBegun < Self.quickFill
-                step = isQuick ? min(4 * step, Self.mostStepBytes) : SealedLayout.frameBytes
+                step = isQuick ? min(4 * step, Self.maxStepBytes) : SealedLayout.frameBytes
                 stepBegun = now
                 let growth = draft.growth(upTo: min(step, room))
                 guard self.writer.budget.extend(ticket, by: growth) else {
@@ -105,7 +105,7 @@ struct BodyIntake {
                 draft.grow(by: growth)
             }
             let count: Int
-            do throws(BodyFault) { count = try await draft.read(from: source) } catch {
+            do throws(BodyError) { count = try await draft.read(from: source) } catch {
                 throw .source(error)
             }
             if count == 0 { return true }
@@ -123,16 +123,16 @@ struct BodyIntake {
     }
 
     /// The chunk is full. Returns whether the body has ended too, by its stated length.
-    private func hasEnded(_ source: any BodySource) async throws(AccessFault) -> Bool {
+    private func hasEnded(_ source: any BodySource) async throws(AccessError) -> Bool {
         guard let stated = self.stated.sizeBytes, stated == self.receivedBytes else { return false }
         try await self.expectEnd(of: source)
         return true
     }
 
     /// All stated bytes have arrived, so the body must end.
-    private func expectEnd(of source: any BodySource) async throws(AccessFault) {
+    private func expectEnd(of source: any BodySource) async throws(AccessError) {
         let more: [UInt8]
-        do throws(BodyFault) { more = try await source.next(upTo: 1) } catch {
+        do throws(BodyError) { more = try await source.next(upTo: 1) } catch {
             throw .source(error)
         }
         guard more.isEmpty else { throw .bodyIncomplete }

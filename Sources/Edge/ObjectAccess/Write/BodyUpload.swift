@@ -40,7 +40,7 @@ struct BodyUpload {
     /// - Parameter deadline: until when to wait for memory to begin with.
     mutating func run(
         _ source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessFault) -> (WrittenBody.Content, BodyDigests.Finished) {
+    ) async throws(AccessError) -> (WrittenBody.Content, BodyDigests.Finished) {
         if !self.purpose.chunks.isEmpty {
             self.statedChunks = try await StatedChunks(
                 self.purpose.chunks, in: self.bucket, self.writer.metadata, deadline: deadline)
@@ -58,7 +58,7 @@ struct BodyUpload {
                 ? BodyRow.inline(try self.writer.sealInline(bytes, for: self.bucket)) : .chunks([])
             return (.row(row), finished)
         }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             try await self.sendChunks(first, source)
             let finished = try self.finish()
             return (try await self.content(), finished)
@@ -70,25 +70,25 @@ struct BodyUpload {
 
     private mutating func nextChunk(
         from source: any BodySource, waitingUntil deadline: Instant
-    ) async throws(AccessFault) -> BodyIntake.Arrived {
+    ) async throws(AccessError) -> BodyIntake.Arrived {
         if let room = self.statedChunks?.roomBytes { self.intake.chunkBytes = room }
         return try await self.intake.nextChunk(from: source, waitingUntil: deadline)
     }
 
     /// The digests of the whole, if all that was stated of it holds.
-    private mutating func finish() throws(AccessFault) -> BodyDigests.Finished {
+    private mutating func finish() throws(AccessError) -> BodyDigests.Finished {
         guard self.statedChunks?.isComplete ?? true else { throw .bodyIncomplete }
         return try self.digests.finish(self.stated)
     }
 
     // MARK: Chunks
 
-    private typealias Sent = Result<(position: Int, StoredChunk), AccessFault>
+    private typealias Sent = Result<(position: Int, StoredChunk), AccessError>
 
     private mutating func sendChunks(
         _ first: BodyIntake.Arrived, _ source: any BodySource
-    ) async throws(AccessFault) {
-        var failure: AccessFault?
+    ) async throws(AccessError) {
+        var failure: AccessError?
         // Read and not yet sealed; it still holds its share of the budget.
         var waiting: BodyIntake.Arrived? = first
         var position = 0
@@ -101,7 +101,7 @@ struct BodyUpload {
                     continue
                 }
                 waiting = nil
-                do throws(AccessFault) {
+                do throws(AccessError) {
                     try await self.writeFullRow(before: arrived)
                     let (writer, loop) = (self.writer, self.loop)
                     let slot = self.bucket.bucket.name.slot
@@ -110,7 +110,7 @@ struct BodyUpload {
                     case .sealed(let sealed, let fingerprint):
                         group.addTask {
                             defer { writer.budget.release(arrived.ticket) }
-                            do throws(AccessFault) {
+                            do throws(AccessError) {
                                 let chunk = try await writer.store(
                                     sealed, fingerprint, in: slot, on: loop,
                                     deadline: writer.callDeadline)
@@ -126,7 +126,7 @@ struct BodyUpload {
                     if arrived.isLast { break }
                     let next = try await self.nextChunk(
                         from: source,
-                        waitingUntil: self.loop.now + self.writer.settings.intakePatience)
+                        waitingUntil: self.loop.now + self.writer.settings.intakeTimeout)
                     // A body without a stated length may end with nothing.
                     if next.plainBytes > 0 { waiting = next }
                 } catch { failure = failure ?? error }
@@ -139,10 +139,10 @@ struct BodyUpload {
         invariant(self.chunks.count == position, "every chunk was sent or the upload failed")
     }
 
-    private mutating func take(_ sent: Sent, _ failure: inout AccessFault?) {
+    private mutating func take(_ sent: Sent, _ failure: inout AccessError?) {
         switch sent {
         case .success(let (position, chunk)): self.chunks.stored(chunk, at: position)
-        case .failure(let fault): failure = failure ?? fault
+        case .failure(let error): failure = failure ?? error
         }
     }
 
@@ -156,8 +156,8 @@ struct BodyUpload {
     /// chunk's share of the budget if this fails.
     private mutating func digest(
         _ arrived: BodyIntake.Arrived
-    ) async throws(AccessFault) -> Digested {
-        do throws(AccessFault) {
+    ) async throws(AccessError) -> Digested {
+        do throws(AccessError) {
             let stated = self.statedChunks?.arrived(arrived.plainBytes)
             if let known = stated?.known {
                 try await self.feed(arrived, stated)
@@ -177,7 +177,7 @@ struct BodyUpload {
     /// Checks bytes that need not be stored.
     private mutating func feed(
         _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let (draft, before) = (arrived.draft, self.digests)
         let (digest, after) = await self.writer.environment.blocking(.compute) {
             () -> (SHA256Digest?, BodyDigests) in
@@ -192,7 +192,7 @@ struct BodyUpload {
     /// Seals away from the loop: a chunk takes milliseconds.
     private mutating func seal(
         _ arrived: BodyIntake.Arrived, _ stated: StatedChunks.Arrival?
-    ) async throws(AccessFault) -> SealedChunk {
+    ) async throws(AccessError) -> SealedChunk {
         let name = try self.writer.makeChunkName()
         let (draft, key, before) = (arrived.draft, self.bucket.key, self.digests)
         let isCompressing = self.writer.settings.isCompressing
@@ -213,7 +213,7 @@ struct BodyUpload {
 
     private mutating func went(
         on chunk: SHA256Digest?, _ body: BodyDigests, isStated: Bool
-    ) throws(AccessFault) {
+    ) throws(AccessError) {
         self.digests = body
         guard isStated else { return }
         guard let chunk else { throw .bodyMismatch(.chunk) }
@@ -225,16 +225,16 @@ struct BodyUpload {
     /// Commits a row if it is full or has waited for long. More of the body follows it.
     private mutating func writeFullRow(
         before arrived: BodyIntake.Arrived
-    ) async throws(AccessFault) {
-        let bound = self.loop.now - self.writer.settings.rowPatience
+    ) async throws(AccessError) {
+        let bound = self.loop.now - self.writer.settings.rowTimeout
         guard let row = self.chunks.takeRow(waitingSince: bound) else { return }
-        do throws(AccessFault) { try await self.write(row) } catch {
+        do throws(AccessError) { try await self.write(row) } catch {
             self.writer.budget.release(arrived.ticket)
             throw error
         }
     }
 
-    private mutating func write(_ row: [StoredChunk]) async throws(AccessFault) {
+    private mutating func write(_ row: [StoredChunk]) async throws(AccessError) {
         try self.expectInTime(row)
         var rows: ImplicitUpload
         if let opened = self.rows {
@@ -248,7 +248,7 @@ struct BodyUpload {
     }
 
     /// Commits the rest of a long body. All chunks are stored.
-    private mutating func content() async throws(AccessFault) -> WrittenBody.Content {
+    private mutating func content() async throws(AccessError) -> WrittenBody.Content {
         if self.rows == nil, self.chunks.fitsOneRow, let row = self.chunks.takeRow() {
             try self.expectInTime(row)
             return .row(.chunks(row))
@@ -260,7 +260,7 @@ struct BodyUpload {
 
     /// Stores delete chunks that no command has named for long. So a body that is this slow must
     /// fail.
-    private func expectInTime(_ row: [StoredChunk]) throws(AccessFault) {
+    private func expectInTime(_ row: [StoredChunk]) throws(AccessError) {
         let bound = self.loop.now - self.writer.settings.uploadLifetime
         guard row.allSatisfy({ $0.since > bound }) else {
             self.writer.counters.uploadsOverdue.add()

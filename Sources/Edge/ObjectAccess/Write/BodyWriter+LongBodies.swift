@@ -6,7 +6,7 @@ import Telemetry
 /// Uploads for bodies with more chunks than one row may name.
 extension BodyWriter {
     /// Opens an upload for the rest of a body.
-    func openImplicitUpload(for purpose: BodyPurpose) async throws(AccessFault) -> ImplicitUpload {
+    func openImplicitUpload(for purpose: BodyPurpose) async throws(AccessError) -> ImplicitUpload {
         let bucket = purpose.bucket.bucket
         let open = OpenUpload(
             bucket: bucket.name, key: purpose.key, sealedFor: bucket.version,
@@ -19,7 +19,7 @@ extension BodyWriter {
     /// Opens an upload of any kind.
     func openUpload(
         _ open: OpenUpload, of bucket: OpenBucket, deadline: Instant
-    ) async throws(AccessFault) -> UploadID {
+    ) async throws(AccessError) -> UploadID {
         switch try await self.metadata.submit(open, deadline: deadline) {
         case .uploadOpened(let id): return id
         case .noSuchBucket: throw .noSuchBucket(open.bucket)
@@ -34,10 +34,10 @@ extension BodyWriter {
     /// - Parameter read: returns what the command stored, or throws why it stored nothing.
     package func submit<Asked: Command, Stored>(
         _ command: Asked, naming upload: ImplicitUpload, on loop: any EventLoop, deadline: Instant,
-        read: (Asked.Outcome) throws(AccessFault) -> Stored
-    ) async throws(AccessFault) -> Stored {
+        read: (Asked.Outcome) throws(AccessError) -> Stored
+    ) async throws(AccessError) -> Stored {
         let outcome: Asked.Outcome
-        do throws(AccessFault) {
+        do throws(AccessError) {
             outcome = try await self.metadata.submit(command, deadline: deadline)
         } catch {
             switch error {
@@ -52,7 +52,7 @@ extension BodyWriter {
             }
             throw error
         }
-        do throws(AccessFault) { return try read(outcome) } catch {
+        do throws(AccessError) { return try read(outcome) } catch {
             self.abandon(upload, on: loop)
             throw error
         }
@@ -63,7 +63,7 @@ extension BodyWriter {
     func abandon(_ upload: ImplicitUpload, on loop: any EventLoop) {
         self.counters.longBodiesAbandoned.add()
         _ = loop.spawn {
-            do throws(AccessFault) {
+            do throws(AccessError) {
                 _ = try await self.metadata.submit(
                     AbortUpload(upload: upload.name), deadline: self.callDeadline)
             } catch {}

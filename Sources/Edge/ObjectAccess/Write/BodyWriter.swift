@@ -50,7 +50,7 @@ package final class BodyWriter: Sendable {
     // MARK: Bodies
 
     /// Throws if the stated size is too large, so that the client learns it before it sends.
-    package func checkSize(_ stated: StatedBody) throws(AccessFault) {
+    package func checkSize(_ stated: StatedBody) throws(AccessError) {
         if let stated = stated.sizeBytes, stated > self.settings.largestBodyBytes {
             throw .bodyTooLarge(limitBytes: self.settings.largestBodyBytes)
         }
@@ -65,12 +65,12 @@ package final class BodyWriter: Sendable {
     func write(
         _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> WrittenBody {
+    ) async throws(AccessError) -> WrittenBody {
         var upload = BodyUpload(self, purpose, stated, on: loop)
         let (content, digests) = try await upload.run(source, waitingUntil: deadline)
         return WrittenBody(
             content: content, sizeBytes: digests.sizeBytes, sha256: digests.sha256,
-            entityTag: digests.entityTag,
+            etag: digests.etag,
             checksums: digests.checksums + source.verifiedChecksums,
             commitDeadline: max(deadline, self.callDeadline))
     }
@@ -78,7 +78,7 @@ package final class BodyWriter: Sendable {
     /// Seals bytes that a row of metadata will contain, at most `CatalogLimits.inlineBytes`.
     package func sealInline(
         _ bytes: [UInt8], for bucket: OpenBucket
-    ) throws(AccessFault) -> ObjectContent {
+    ) throws(AccessError) -> ObjectContent {
         let name = try self.makeChunkName()
         let sealed = FrameCodec(chunk: name, bucketKey: bucket.key)
             .sealWhole(bytes, isCompressing: self.settings.isCompressing)
@@ -98,7 +98,7 @@ package final class BodyWriter: Sendable {
     package func submit<Asked: Command>(
         naming row: BodyRow, in bucket: OpenBucket, on loop: any EventLoop, deadline: Instant,
         _ command: (ObjectContent) -> Asked
-    ) async throws(AccessFault) -> Asked.Outcome where Asked.Outcome: ChunkNamingOutcome {
+    ) async throws(AccessError) -> Asked.Outcome where Asked.Outcome: ChunkNamingOutcome {
         var chunks: [StoredChunk]
         switch row {
         case .inline(let content):
@@ -121,7 +121,7 @@ package final class BodyWriter: Sendable {
 
     /// The fault of a command that named a condemned chunk, which was not shared. Its store gave it
     /// up as abandoned, because clocks were wrong or this edge was paused. Nothing was committed.
-    package func commitCondemned() -> AccessFault {
+    package func commitCondemned() -> AccessError {
         self.counters.commitsCondemned.add()
         return .unavailable("the body came too slowly")
     }
@@ -129,7 +129,7 @@ package final class BodyWriter: Sendable {
     /// Stores the bytes of a chunk as another one.
     private func storeAnew(
         _ chunk: StoredChunk, of bucket: OpenBucket, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> StoredChunk {
+    ) async throws(AccessError) -> StoredChunk {
         let size = Int(chunk.reference.plainLength)
         guard let layout = SealedLayout(plainBytes: size) else {
             throw .broken("chunk \(chunk.reference.name) has no bytes")
@@ -156,9 +156,9 @@ package final class BodyWriter: Sendable {
 
     // MARK: Chunks
 
-    func makeChunkName() throws(AccessFault) -> ChunkName {
-        do throws(ClusterFault) { return try self.cluster.makeChunkName() } catch {
-            throw AccessFault(error)
+    func makeChunkName() throws(AccessError) -> ChunkName {
+        do throws(ClusterError) { return try self.cluster.makeChunkName() } catch {
+            throw AccessError(error)
         }
     }
 
@@ -166,7 +166,7 @@ package final class BodyWriter: Sendable {
     func store(
         _ chunk: SealedChunk, _ fingerprint: ChunkFingerprint?, in slot: Slot,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> StoredChunk {
+    ) async throws(AccessError) -> StoredChunk {
         let (since, sealed) = (loop.now, self.cluster.clock.time)
         let (reference, layout) = try await self.chunkWriter.write(
             chunk, slot: slot, on: loop, deadline: deadline)

@@ -91,7 +91,7 @@ package struct ChunkDraft: Sendable {
     /// Reads the next bytes, at least one, and returns their number; 0 at the end of the body.
     ///
     /// - Precondition: there is room.
-    package mutating func read(from source: any BodySource) async throws(BodyFault) -> Int {
+    package mutating func read(from source: any BodySource) async throws(BodyError) -> Int {
         invariant(!self.isFull, "a draft has room for what is read")
         let count = try await source.read(into: &self.current, at: self.nextPart)
         self.took(count)

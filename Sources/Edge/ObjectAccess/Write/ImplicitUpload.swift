@@ -13,9 +13,9 @@ package struct ImplicitUpload: Sendable {
     private var next: PartNumber? = .least
 
     /// The entity tag of every part. No client sees it.
-    private static var tag: EntityTag {
-        get throws(AccessFault) {
-            guard let tag = EntityTag("implicit") else { throw .broken("a word is no entity tag") }
+    private static var tag: ObjectETag {
+        get throws(AccessError) {
+            guard let tag = ObjectETag("implicit") else { throw .broken("a word is no entity tag") }
             return tag
         }
     }
@@ -29,7 +29,7 @@ package struct ImplicitUpload: Sendable {
     mutating func write(
         _ row: [StoredChunk], of bucket: OpenBucket, through writer: BodyWriter,
         on loop: any EventLoop
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         let size = row.reduce(0) { $0 + UInt64($1.reference.plainLength) }
         guard let number = self.next, self.parts.append(number, sizeBytes: size) else {
             throw .bodyTooLarge(limitBytes: self.parts.sizeBytes)
@@ -40,7 +40,7 @@ package struct ImplicitUpload: Sendable {
             naming: .chunks(row), in: bucket, on: loop, deadline: writer.callDeadline
         ) { content in
             PutPart(
-                upload: name, number: number, size: size, entityTag: tag, source: .content(content))
+                upload: name, number: number, size: size, etag: tag, source: .content(content))
         }
         switch outcome {
         case .partStored(let revision, _): self.revision = revision

@@ -42,17 +42,17 @@ package struct CopyOptions: Sendable {
 package struct CopiedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
 
     package init(
-        version: VersionID, modified: Timestamp, entityTag: EntityTag,
+        version: VersionID, modified: Timestamp, etag: ObjectETag,
         checksums: [ObjectChecksum], sizeBytes: UInt64
     ) {
         self.version = version
         self.modified = modified
-        self.entityTag = entityTag
+        self.etag = etag
         self.checksums = checksums
         self.sizeBytes = sizeBytes
     }
@@ -60,7 +60,7 @@ package struct CopiedObject: Equatable, Sendable {
 
 extension ObjectAccess {
     /// How often a copy is tried if its source changes each time.
-    private static let mostCopies = 8
+    private static let maxCopies = 8
 
     /// Makes an object's bytes those of another. Inside one bucket no byte moves at any
     /// size: both objects share one manifest, and the copy keeps entity tag and checksums. Between
@@ -73,14 +73,14 @@ extension ObjectAccess {
     package func copy<Refusal: Error>(
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessFault) -> Result<CopiedObject, Refusal> {
+    ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
         try await self.checkEncoding(of: options.attributes, in: target.bucket, deadline: deadline)
         let paths = try await self.paths(in: target.bucket, deadline: deadline)
         guard source.name.bucket == target.bucket else {
             return try await self.move(
                 source, to: target, options, on: loop, deadline: deadline, check: check)
         }
-        for _ in 0..<Self.mostCopies {
+        for _ in 0..<Self.maxCopies {
             let head = try await self.head(
                 source.hashed, version: source.version, deadline: deadline)
             if let refusal = check(head) { return .failure(refusal) }
@@ -90,7 +90,7 @@ extension ObjectAccess {
                     options.precondition, deadline: deadline)
                 return .success(
                     CopiedObject(
-                        version: copy.version, modified: copy.modified, entityTag: copy.entityTag,
+                        version: copy.version, modified: copy.modified, etag: copy.etag,
                         checksums: copy.checksums, sizeBytes: copy.size))
             }
             let copy = CopyObject(
@@ -102,7 +102,7 @@ extension ObjectAccess {
                 self.counters.writes.objectsCopied.add()
                 return .success(
                     CopiedObject(
-                        version: version, modified: modified, entityTag: head.entityTag,
+                        version: version, modified: modified, etag: head.etag,
                         checksums: head.checksums, sizeBytes: head.size))
             case .sourceChanged: continue
             case .quotaExceeded: throw .quotaExceeded
@@ -118,7 +118,7 @@ extension ObjectAccess {
     private func move<Refusal: Error>(
         _ source: CopySource, to target: ObjectName, _ options: CopyOptions,
         on loop: any EventLoop, deadline: Instant, check: (ObjectHead) -> Refusal?
-    ) async throws(AccessFault) -> Result<CopiedObject, Refusal> {
+    ) async throws(AccessError) -> Result<CopiedObject, Refusal> {
         let reader = try await self.read(
             source.hashed, version: source.version, on: loop, deadline: deadline)
         if let refusal = check(reader.head) { return .failure(refusal) }
@@ -128,15 +128,15 @@ extension ObjectAccess {
         put.precondition = options.precondition
         put.stated.sizeBytes = reader.head.size
         put.stated.sha256 = reader.head.sha256
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let stored = try await self.put(
                 target.key, in: target.bucket, body, put, on: loop, deadline: deadline)
             return .success(
                 CopiedObject(
                     version: stored.version, modified: stored.modified,
-                    entityTag: stored.entityTag, checksums: stored.checksums,
+                    etag: stored.etag, checksums: stored.checksums,
                     sizeBytes: stored.sizeBytes))
-        } catch { throw body.fault ?? error }
+        } catch { throw body.error ?? error }
     }
 
     /// Stores bytes of an object as a part of an upload. They are read and stored again.
@@ -148,7 +148,7 @@ extension ObjectAccess {
         _ number: PartNumber, of id: UploadID, of target: ObjectName, from source: CopySource,
         on loop: any EventLoop, deadline: Instant,
         choose: (ObjectHead) -> Result<Range<UInt64>, Refusal>
-    ) async throws(AccessFault) -> Result<StoredPart, Refusal> {
+    ) async throws(AccessError) -> Result<StoredPart, Refusal> {
         let reader = try await self.read(
             source.hashed, version: source.version, on: loop, deadline: deadline)
         let range: Range<UInt64>
@@ -160,12 +160,12 @@ extension ObjectAccess {
         let body = ObjectBody(reader)
         var stated = StatedBody()
         stated.sizeBytes = UInt64(range.count)
-        do throws(AccessFault) {
+        do throws(AccessError) {
             return .success(
                 try await self.putPart(
                     number, of: id, of: target.key, in: target.bucket, body, stated: stated,
                     on: loop, deadline: deadline))
-        } catch { throw body.fault ?? error }
+        } catch { throw body.error ?? error }
     }
 }
 
@@ -174,18 +174,18 @@ package final class ObjectBody: BodySource {
     private let reader: ObjectReader
     private let isWhole: Bool
     private var rest: ArraySlice<UInt8> = []
-    /// Why reading failed. A `BodyFault` can't say it.
-    package private(set) var fault: AccessFault?
+    /// Why reading failed. A `BodyError` can't say it.
+    package private(set) var error: AccessError?
 
     package init(_ reader: ObjectReader) {
         self.reader = reader
         self.isWhole = reader.remainingBytes == reader.head.size
     }
 
-    package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         if self.rest.isEmpty {
-            do throws(AccessFault) { self.rest = try await self.reader.next() ?? [] } catch {
-                self.fault = error
+            do throws(AccessError) { self.rest = try await self.reader.next() ?? [] } catch {
+                self.error = error
                 throw .truncated
             }
         }

@@ -20,7 +20,7 @@ package struct PutOptions: Sendable {
 package struct StoredObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
@@ -31,7 +31,7 @@ extension ObjectAccess {
     package func write(
         _ source: any BodySource, _ stated: StatedBody, for purpose: BodyPurpose,
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> WrittenBody {
+    ) async throws(AccessError) -> WrittenBody {
         let body = try await self.bodies.write(
             source, stated, for: purpose, on: loop, deadline: deadline)
         try await self.metadata.lease?.validate()
@@ -45,7 +45,7 @@ extension ObjectAccess {
     package func put(
         _ key: ObjectKey, in bucket: BucketName, _ source: any BodySource,
         _ options: PutOptions, on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> StoredObject {
+    ) async throws(AccessError) -> StoredObject {
         try self.bodies.checkSize(options.stated)
         try await self.checkEncoding(of: options.attributes, in: bucket, deadline: deadline)
         let open = try await self.buckets.open(bucket, deadline: deadline)
@@ -53,7 +53,7 @@ extension ObjectAccess {
         if let paths, key.utf8.last == UInt8(ascii: "/"), options.stated.sizeBytes == 0 {
             let folder = try await paths.makeFolder(key, deadline: deadline)
             return StoredObject(
-                version: folder.revision, modified: folder.updated, entityTag: try Self.emptyTag,
+                version: folder.revision, modified: folder.updated, etag: try Self.emptyTag,
                 sha256: SHA256.hash([UInt8]()), checksums: [], sizeBytes: 0)
         }
         // Before the client sends the body.
@@ -66,7 +66,7 @@ extension ObjectAccess {
         self.counters.writes.objectsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
         return StoredObject(
-            version: stored.version, modified: stored.modified, entityTag: body.entityTag,
+            version: stored.version, modified: stored.modified, etag: body.etag,
             sha256: body.sha256, checksums: body.checksums, sizeBytes: body.sizeBytes)
     }
 
@@ -75,7 +75,7 @@ extension ObjectAccess {
     private func commit(
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, in bucket: OpenBucket,
         on loop: any EventLoop
-    ) async throws(AccessFault) -> StoredVersion {
+    ) async throws(AccessError) -> StoredVersion {
         let name = bucket.bucket.name
         // Again, because the caller's rights may have changed while the body arrived.
         if let paths = try await self.paths(in: bucket.bucket, deadline: body.commitDeadline) {
@@ -87,7 +87,7 @@ extension ObjectAccess {
                 naming: row, in: bucket, on: loop, deadline: body.commitDeadline
             ) { content in
                 PutObject(
-                    bucket: name, key: key, size: body.sizeBytes, entityTag: body.entityTag,
+                    bucket: name, key: key, size: body.sizeBytes, etag: body.etag,
                     sha256: body.sha256, checksums: body.checksums,
                     attributes: options.attributes, content: content,
                     precondition: options.precondition)
@@ -96,18 +96,18 @@ extension ObjectAccess {
         case .upload(let upload):
             let complete = CompleteUpload(
                 upload: upload.name, key: key, revision: upload.revision, parts: upload.parts,
-                entityTag: body.entityTag, sha256: body.sha256, checksums: body.checksums,
+                etag: body.etag, sha256: body.sha256, checksums: body.checksums,
                 precondition: options.precondition)
             return try await self.bodies.submit(
                 complete, naming: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessFault) in try self.version(storedBy: outcome, in: name) }
+            ) { (outcome) throws(AccessError) in try self.version(storedBy: outcome, in: name) }
         }
     }
 
     /// The MD5 of nothing.
-    static var emptyTag: EntityTag {
-        get throws(AccessFault) {
-            guard let tag = EntityTag("d41d8cd98f00b204e9800998ecf8427e") else {
+    static var emptyTag: ObjectETag {
+        get throws(AccessError) {
+            guard let tag = ObjectETag("d41d8cd98f00b204e9800998ecf8427e") else {
                 throw .broken("a digest is no entity tag")
             }
             return tag
@@ -118,9 +118,9 @@ extension ObjectAccess {
     private func commit(
         _ body: WrittenBody, _ options: PutOptions, to key: ObjectKey, _ paths: DrivePaths,
         in bucket: OpenBucket, on loop: any EventLoop
-    ) async throws(AccessFault) -> StoredVersion {
+    ) async throws(AccessError) -> StoredVersion {
         let file = NewFile(
-            size: body.sizeBytes, entityTag: body.entityTag, sha256: body.sha256,
+            size: body.sizeBytes, etag: body.etag, sha256: body.sha256,
             checksums: body.checksums, attributes: options.attributes)
         let path = try paths.place(for: key)
         let place: LocatedItem
@@ -139,7 +139,7 @@ extension ObjectAccess {
                 options.precondition)
             place = try await self.bodies.submit(
                 command, naming: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessFault) in try paths.place(storedBy: outcome) }
+            ) { (outcome) throws(AccessError) in try paths.place(storedBy: outcome) }
         }
         let head = try await paths.head(of: place, named: key, deadline: body.commitDeadline)
         return (head.version, head.modified)
@@ -147,7 +147,7 @@ extension ObjectAccess {
 
     private func version(
         storedBy outcome: PutObject.Outcome, in bucket: OpenBucket
-    ) throws(AccessFault) -> StoredVersion {
+    ) throws(AccessError) -> StoredVersion {
         switch outcome {
         case .stored(let version, let modified): return (version, modified)
         case .preconditionFailed: throw .preconditionFailed
@@ -162,7 +162,7 @@ extension ObjectAccess {
     /// The version that completing an upload stored, or why it stored none.
     func version(
         storedBy outcome: CompleteUpload.Outcome, in bucket: BucketName
-    ) throws(AccessFault) -> StoredVersion {
+    ) throws(AccessError) -> StoredVersion {
         switch outcome {
         case .stored(let version, let modified): return (version, modified)
         case .preconditionFailed: throw .preconditionFailed

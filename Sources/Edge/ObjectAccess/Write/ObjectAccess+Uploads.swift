@@ -14,7 +14,7 @@ package enum UploadState: Equatable, Sendable {
 package struct StoredPart: Equatable, Sendable {
     package let number: PartNumber
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let sha256: [UInt8]
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
@@ -32,16 +32,16 @@ package struct UploadContents: Equatable, Sendable {
 package struct UploadCompletion: Equatable, Sendable {
     /// Ascending. The others are deleted.
     package var parts: [PartNumber]
-    package var entityTag: EntityTag
+    package var etag: ObjectETag
     package var checksums: [ObjectChecksum]
     package var precondition: ObjectPrecondition
 
     package init(
-        parts: [PartNumber], entityTag: EntityTag, checksums: [ObjectChecksum] = [],
+        parts: [PartNumber], etag: ObjectETag, checksums: [ObjectChecksum] = [],
         precondition: ObjectPrecondition = .none
     ) {
         self.parts = parts
-        self.entityTag = entityTag
+        self.etag = etag
         self.checksums = checksums
         self.precondition = precondition
     }
@@ -51,7 +51,7 @@ package struct UploadCompletion: Equatable, Sendable {
 package struct CompletedObject: Equatable, Sendable {
     package let version: VersionID
     package let modified: Timestamp
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
     package let sizeBytes: UInt64
 }
@@ -59,13 +59,13 @@ package struct CompletedObject: Equatable, Sendable {
 /// Uploads in parts. Every call checks that the upload belongs to the key.
 extension ObjectAccess {
     /// How often completing is tried if a part arrives each time.
-    private static let mostCompletions = 8
+    private static let maxCompletions = 8
 
     /// Opens an upload. Clients may send its parts in any order, at the same time, to any edge.
     package func openUpload(
         of key: ObjectKey, in bucket: BucketName, attributes: ObjectAttributes,
         checksum: UploadChecksum? = nil, deadline: Instant
-    ) async throws(AccessFault) -> UploadID {
+    ) async throws(AccessError) -> UploadID {
         try await self.checkEncoding(of: attributes, in: bucket, deadline: deadline)
         let known = try await self.buckets.open(bucket, deadline: deadline)
         let open = OpenUpload(
@@ -78,7 +78,7 @@ extension ObjectAccess {
     /// completed so long ago that the group has forgotten it.
     package func upload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> UploadState {
+    ) async throws(AccessError) -> UploadState {
         let name = UploadName(bucket: bucket, id: id)
         switch try await self.metadata.query(UploadQuery(name), deadline: deadline) {
         case .found(.open(let upload, let progress)) where upload.key == key && !upload.isImplicit:
@@ -100,7 +100,7 @@ extension ObjectAccess {
         _ number: PartNumber, of id: UploadID, of key: ObjectKey, in bucket: BucketName,
         _ source: any BodySource, stated: StatedBody, chunks: [StatedChunk] = [],
         on loop: any EventLoop, deadline: Instant
-    ) async throws(AccessFault) -> StoredPart {
+    ) async throws(AccessError) -> StoredPart {
         try self.bodies.checkSize(stated)
         // Before the body is read, so that the client is refused at once.
         guard case .open = try await self.upload(id, of: key, in: bucket, deadline: deadline) else {
@@ -113,7 +113,7 @@ extension ObjectAccess {
         func part(_ source: PartSource) -> PutPart {
             PutPart(
                 upload: UploadName(bucket: bucket, id: id), number: number, size: body.sizeBytes,
-                entityTag: body.entityTag, sha256: body.sha256, checksums: body.checksums,
+                etag: body.etag, sha256: body.sha256, checksums: body.checksums,
                 source: source)
         }
         let modified: Timestamp
@@ -127,19 +127,19 @@ extension ObjectAccess {
             let source = PartSource.upload(upload.name.id, revision: upload.revision, upload.parts)
             modified = try await self.bodies.submit(
                 part(source), naming: upload, on: loop, deadline: body.commitDeadline
-            ) { (outcome) throws(AccessFault) in try self.partTime(of: outcome, in: open) }
+            ) { (outcome) throws(AccessError) in try self.partTime(of: outcome, in: open) }
         }
         self.counters.writes.partsPut.add()
         self.counters.writes.bytesPut.add(body.sizeBytes)
         return StoredPart(
-            number: number, modified: modified, entityTag: body.entityTag,
+            number: number, modified: modified, etag: body.etag,
             sha256: body.sha256, checksums: body.checksums, sizeBytes: body.sizeBytes)
     }
 
     /// When a part was stored, or why it was not.
     private func partTime(
         of outcome: PutPart.Outcome, in bucket: OpenBucket
-    ) throws(AccessFault) -> Timestamp {
+    ) throws(AccessError) -> Timestamp {
         switch outcome {
         case .partStored(_, let modified): return modified
         case .noSuchBucket: throw .noSuchBucket(bucket.bucket.name)
@@ -156,7 +156,7 @@ extension ObjectAccess {
     package func listParts(
         of id: UploadID, in bucket: BucketName, after last: PartNumber? = nil,
         limit: Int = CatalogLimits.listPage, deadline: Instant
-    ) async throws(AccessFault) -> UploadPartPage {
+    ) async throws(AccessError) -> UploadPartPage {
         let query = UploadPartsQuery(
             UploadName(bucket: bucket, id: id), after: last, limit: limit)
         switch try await self.metadata.query(query, deadline: deadline) {
@@ -169,7 +169,7 @@ extension ObjectAccess {
     /// One page of a bucket's uploads that are not complete.
     package func listUploads(
         _ list: ListUploads, deadline: Instant
-    ) async throws(AccessFault) -> UploadPage {
+    ) async throws(AccessError) -> UploadPage {
         switch try await self.metadata.query(UploadsQuery(list), deadline: deadline) {
         case .found(let page): return page
         case .noSuchBucket, .absent: throw .noSuchBucket(list.bucket)
@@ -184,9 +184,9 @@ extension ObjectAccess {
     package func completeUpload<Refusal: Error>(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant,
         choose: (UploadContents) -> Result<UploadCompletion, Refusal>
-    ) async throws(AccessFault) -> Result<CompletedObject, Refusal> {
+    ) async throws(AccessError) -> Result<CompletedObject, Refusal> {
         let open = try await self.buckets.open(bucket, deadline: deadline)
-        for _ in 0..<Self.mostCompletions {
+        for _ in 0..<Self.maxCompletions {
             let upload: Upload
             switch try await self.upload(id, of: key, in: bucket, deadline: deadline) {
             case .open(let opened, _): upload = opened
@@ -217,7 +217,7 @@ extension ObjectAccess {
             return .success(
                 CompletedObject(
                     version: stored.version, modified: stored.modified,
-                    entityTag: completion.entityTag, checksums: completion.checksums,
+                    etag: completion.etag, checksums: completion.checksums,
                     sizeBytes: complete.parts.sizeBytes))
         }
         throw .unavailable("parts of the upload go on coming")
@@ -227,14 +227,14 @@ extension ObjectAccess {
     private func complete(
         _ complete: CompleteUpload, of contents: UploadContents, to key: ObjectKey,
         _ paths: DrivePaths, deadline: Instant
-    ) async throws(AccessFault) -> CompletedObject {
+    ) async throws(AccessError) -> CompletedObject {
         var checksums = complete.checksums
         if !checksums.contains(where: { $0.algorithm == .crc32 }) {
             let parts = contents.parts.filter { !complete.leftOut.contains($0.number) }
             if let sum = ObjectChecksum.crc32(ofParts: parts) { checksums.append(sum) }
         }
         let file = NewFile(
-            size: complete.parts.sizeBytes, entityTag: complete.entityTag, checksums: checksums,
+            size: complete.parts.sizeBytes, etag: complete.etag, checksums: checksums,
             attributes: contents.upload.attributes)
         let content = FileContent.upload(
             complete.upload.id, revision: complete.revision, complete.parts,
@@ -246,14 +246,14 @@ extension ObjectAccess {
         let head = try await paths.head(of: place, named: key, deadline: deadline)
         self.counters.writes.uploadsCompleted.add()
         return CompletedObject(
-            version: head.version, modified: head.modified, entityTag: head.entityTag,
+            version: head.version, modified: head.modified, etag: head.etag,
             checksums: head.checksums, sizeBytes: head.size)
     }
 
     /// All parts at one revision; nil if a part arrived while they were read.
     private func contents(
         of upload: Upload, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) -> UploadContents? {
+    ) async throws(AccessError) -> UploadContents? {
         var page = try await self.listParts(of: upload.id, in: bucket, deadline: deadline)
         var parts = page.parts
         let revision = page.revision
@@ -269,7 +269,7 @@ extension ObjectAccess {
     /// Ends an upload and deletes its parts.
     package func abortUpload(
         _ id: UploadID, of key: ObjectKey, in bucket: BucketName, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         guard case .open = try await self.upload(id, of: key, in: bucket, deadline: deadline) else {
             throw .noSuchUpload
         }
@@ -286,7 +286,7 @@ extension CompletedObject {
     fileprivate init(_ completed: CompletedUpload) {
         self.init(
             version: completed.version, modified: completed.completed,
-            entityTag: completed.entityTag, checksums: completed.checksums,
+            etag: completed.etag, checksums: completed.checksums,
             sizeBytes: completed.size)
     }
 }
@@ -295,7 +295,7 @@ extension CompleteUpload {
     /// - Throws: `.broken` if a door names parts that do not exist, or in the wrong order.
     fileprivate init(
         _ contents: UploadContents, _ completion: UploadCompletion, in bucket: BucketName
-    ) throws(AccessFault) {
+    ) throws(AccessError) {
         var table = PartTable()
         var leftOut = PartSet()
         var chosen = completion.parts[...]
@@ -315,7 +315,7 @@ extension CompleteUpload {
         self.init(
             upload: UploadName(bucket: bucket, id: contents.upload.id), key: contents.upload.key,
             revision: contents.revision, parts: table, leftOut: leftOut,
-            entityTag: completion.entityTag, checksums: completion.checksums,
+            etag: completion.etag, checksums: completion.checksums,
             precondition: completion.precondition)
     }
 }

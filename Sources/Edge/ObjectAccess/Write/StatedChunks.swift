@@ -52,7 +52,7 @@ struct StatedChunks: Sendable {
     /// Looks up which of the chunks the bucket has already.
     init(
         _ chunks: [StatedChunk], in bucket: OpenBucket, _ metadata: Metadata, deadline: Instant
-    ) async throws(AccessFault) {
+    ) async throws(AccessError) {
         var fingerprints: [ChunkFingerprint] = []
         for chunk in chunks {
             guard let fingerprint = bucket.key.fingerprint(ofChunk: chunk.sha256) else {

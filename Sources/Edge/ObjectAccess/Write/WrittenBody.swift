@@ -37,7 +37,7 @@ package struct WrittenBody: Sendable {
     package let sizeBytes: UInt64
     package let sha256: [UInt8]
     /// The MD5 in hexadecimal.
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     /// All that were verified.
     package let checksums: [ObjectChecksum]
     /// For the command that names the body. A body takes as long as its sender does, so the command

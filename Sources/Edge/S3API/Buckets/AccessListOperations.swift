@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -19,7 +19,7 @@ package enum AccessListOperations {
     }
 
     static func put(_: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        try self.check(request.fields)
+        try self.check(request.headers)
         let body = try await request.collectBody()
         if !body.isEmpty { try self.check(body, owner: request.owner) }
         await request.respond()
@@ -59,13 +59,13 @@ package enum AccessListOperations {
     private static let harmless = ["private", "bucket-owner-full-control", "bucket-owner-read"]
 
     /// Throws if headers grant anything to others than the owner.
-    static func check(_ fields: Fields) throws(S3Refusal) {
-        if let acl = fields.stated("x-amz-acl"), !self.harmless.contains(acl) {
+    static func check(_ headers: Headers) throws(S3Refusal) {
+        if let acl = headers.stated("x-amz-acl"), !self.harmless.contains(acl) {
             throw S3Refusal(.accessControlListNotSupported)
         }
-        for index in 0..<fields.count
-        where fields.name(at: index).starts(with: "x-amz-grant-".utf8)
-            && !fields.value(at: index).isEmpty
+        for index in 0..<headers.count
+        where headers.name(at: index).starts(with: "x-amz-grant-".utf8)
+            && !headers.value(at: index).isEmpty
         {
             throw S3Refusal(.accessControlListNotSupported)
         }

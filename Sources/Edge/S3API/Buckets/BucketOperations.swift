@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -8,7 +8,7 @@ import Primitives
 package enum BucketOperations {
     static func list(_ request: S3Request) async throws(S3Refusal) {
         let list = try BucketListRequest(request.query)
-        let buckets = try await refusing { () throws(AccessFault) in
+        let buckets = try await refusing { () throws(AccessError) in
             try await request.access.buckets.listBuckets(
                 of: request.owner, deadline: request.deadline)
         }
@@ -18,11 +18,11 @@ package enum BucketOperations {
 
     static func create(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
         guard !name.isAddress else { throw S3Refusal(.invalidBucketName) }
-        try AccessListOperations.check(request.fields)
-        if request.fields.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
+        try AccessListOperations.check(request.headers)
+        if request.headers.text("x-amz-bucket-object-lock-enabled")?.lowercased() == "true" {
             throw S3Refusal(.notImplemented, "Object lock is not implemented")
         }
-        if let ownership = request.fields.stated("x-amz-object-ownership"),
+        if let ownership = request.headers.stated("x-amz-object-ownership"),
             ownership != "BucketOwnerEnforced"
         {
             throw S3Refusal(.notImplemented, "Buckets have BucketOwnerEnforced, not \(ownership)")
@@ -35,15 +35,15 @@ package enum BucketOperations {
         } catch { throw S3Refusal(error) }
         // An owner may create a bucket again, as in Amazon's first region: a client that did not
         // receive the response repeats the request.
-        _ = try await refusing { () throws(AccessFault) in
+        _ = try await refusing { () throws(AccessError) in
             let limit = try await request.access.buckets.limitBytes(
                 for: name, ownedBy: request.owner, deadline: request.deadline)
             return try await request.access.buckets.createBucket(
                 name, owner: request.owner, limitBytes: limit, deadline: request.deadline)
         }
-        var fields = request.exchange.makeFields()
-        fields.addChecked("Location", "/\(name)")
-        await request.exchange.respond(.ok, fields)
+        var headers = request.exchange.makeHeaders()
+        headers.addChecked("Location", "/\(name)")
+        await request.exchange.respond(.ok, headers)
     }
 
     /// Accepts every region, because a cluster is one region.
@@ -58,16 +58,16 @@ package enum BucketOperations {
     }
 
     static func head(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        _ = try await refusing { () throws(AccessFault) in
+        _ = try await refusing { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
-        var fields = request.exchange.makeFields()
-        fields.addChecked("Content-Type", "application/xml")
-        await request.exchange.respond(.ok, fields)
+        var headers = request.exchange.makeHeaders()
+        headers.addChecked("Content-Type", "application/xml")
+        await request.exchange.respond(.ok, headers)
     }
 
     static func delete(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        try await refusing { () throws(AccessFault) in
+        try await refusing { () throws(AccessError) in
             try await request.access.buckets.deleteBucket(name, deadline: request.deadline)
         }
         await request.respond(.noContent)

@@ -1,19 +1,19 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
 import Wire
 
-/// Tags of buckets, by which people sort their buckets and their costs.
+/// Tags of buckets, by which users sort their buckets and their costs.
 enum BucketTaggingOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let stored = try await refusing { () throws(AccessFault) in
+        let stored = try await refusing { () throws(AccessError) in
             try await request.access.buckets.setting(.tags, of: name, deadline: request.deadline)
         }
         guard let stored else { throw S3Refusal(.noSuchTagSet) }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             await request.respond(try TagSet(decoding: stored).document)
         } catch {
             throw S3Refusal(.internalError, cause: "tags of bucket \(name): \(error)")
@@ -33,7 +33,7 @@ enum BucketTaggingOperations {
     private static func set(
         _ value: [UInt8]?, of name: BucketName, _ request: S3Request
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessFault) in
+        try await refusing { () throws(AccessError) in
             try await request.access.buckets.setSetting(
                 .tags, of: name, to: value, deadline: request.deadline)
         }
@@ -130,11 +130,11 @@ extension TagSet: WireMessage {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version: UInt8 = try reader.read()
         guard version == Self.formatVersion else { throw .unknownVersion(Int(version)) }
         self.tags = try reader.readArray(field: "tags", limit: Self.limit) {
-            (reader) throws(FormatFault) in
+            (reader) throws(FormatError) in
             Tag(try reader.readString(field: "key"), try reader.readString(field: "value"))
         }
     }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -8,7 +8,7 @@ import Primitives
 /// CORS rules: which pages of other origins may read a bucket's responses.
 enum CORSOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await refusing { () throws(AccessFault) in
+        let bucket = try await refusing { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         guard !bucket.crossOrigin.isEmpty else { throw S3Refusal(.noSuchCORSConfiguration) }
@@ -27,7 +27,7 @@ enum CORSOperations {
     private static func set(
         _ rules: [CrossOriginRule], of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessFault) in
+        try await refusing { () throws(AccessError) in
             try await request.access.buckets.setCrossOrigin(
                 rules, of: name, deadline: request.deadline)
         }
@@ -88,7 +88,7 @@ package enum CORSDocument {
         }
         return CrossOriginRule(
             id: texts("ID").first, origins: origins, methods: methods,
-            requestFields: texts("AllowedHeader"), exposedFields: exposed, maxAgeSeconds: seconds)
+            requestHeaders: texts("AllowedHeader"), exposedHeaders: exposed, maxAgeSeconds: seconds)
     }
 
     package static func text(_ rules: [CrossOriginRule]) -> XMLWriter {
@@ -97,10 +97,10 @@ package enum CORSDocument {
             for rule in rules {
                 xml.element("CORSRule") { xml in
                     if let id = rule.id { xml.element("ID", id) }
-                    for text in rule.requestFields { xml.element("AllowedHeader", text) }
+                    for text in rule.requestHeaders { xml.element("AllowedHeader", text) }
                     for text in rule.methods { xml.element("AllowedMethod", text) }
                     for text in rule.origins { xml.element("AllowedOrigin", text) }
-                    for text in rule.exposedFields { xml.element("ExposeHeader", text) }
+                    for text in rule.exposedHeaders { xml.element("ExposeHeader", text) }
                     if let seconds = rule.maxAgeSeconds { xml.element("MaxAgeSeconds", seconds) }
                 }
             }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -80,7 +80,7 @@ extension S3Request {
     /// Throws unless the object exists, in the version that the query names.
     func requireObject(_ object: ObjectName) async throws(S3Refusal) {
         let version = try self.query.version()
-        _ = try await refusing { () throws(AccessFault) in
+        _ = try await refusing { () throws(AccessError) in
             try await self.access.head(
                 HashedObject(object.key, in: object.bucket), version: version,
                 deadline: self.deadline)

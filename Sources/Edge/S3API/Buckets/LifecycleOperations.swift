@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -9,7 +9,7 @@ import Primitives
 /// implemented: how long a bucket keeps older versions.
 enum LifecycleOperations {
     static func get(_ name: BucketName, _ request: S3Request) async throws(S3Refusal) {
-        let bucket = try await refusing { () throws(AccessFault) in
+        let bucket = try await refusing { () throws(AccessError) in
             try await request.access.buckets.bucket(name, deadline: request.deadline)
         }
         guard let lifetime = bucket.versionLifetime else {
@@ -30,7 +30,7 @@ enum LifecycleOperations {
     private static func set(
         _ lifetime: Duration?, of name: BucketName, _ request: S3Request, _ status: Status
     ) async throws(S3Refusal) {
-        try await refusing { () throws(AccessFault) in
+        try await refusing { () throws(AccessError) in
             try await request.access.buckets.setVersionLifetime(
                 lifetime, of: name, deadline: request.deadline)
         }
@@ -42,7 +42,7 @@ enum LifecycleOperations {
 package enum LifecycleDocument {
     private static let day: Int64 = 86_400
     /// A hundred years.
-    private static let mostDays: Int64 = 36_500
+    private static let maxDays: Int64 = 36_500
 
     package static func text(_ lifetime: Duration) -> XMLWriter {
         var xml = XMLWriter()
@@ -76,7 +76,7 @@ package enum LifecycleDocument {
             }
             days = element.first("NoncurrentDays").flatMap { Int64($0.text) }
         }
-        guard let days, (1...Self.mostDays).contains(days) else { throw S3Refusal(.malformedXML) }
+        guard let days, (1...Self.maxDays).contains(days) else { throw S3Refusal(.malformedXML) }
         return .seconds(days * Self.day)
     }
 

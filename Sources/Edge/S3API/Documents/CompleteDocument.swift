@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import Primitives
 
@@ -8,7 +8,7 @@ package struct CompleteDocument: Equatable, Sendable {
     package struct Part: Equatable, Sendable {
         package let number: PartNumber
         /// Without quotes.
-        package let entityTag: String
+        package let etag: String
         /// The part's checksum, if the client repeats it.
         package let checksum: ObjectChecksum?
     }
@@ -42,7 +42,7 @@ package struct CompleteDocument: Equatable, Sendable {
             }
             parts.append(
                 Part(
-                    number: number, entityTag: Self.unquoted(tag),
+                    number: number, etag: Self.unquoted(tag),
                     checksum: try Self.checksum(of: element)))
         }
         self.parts = parts

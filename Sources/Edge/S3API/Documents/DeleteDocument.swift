@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 
 /// The body of DeleteObjects: the keys, and whether the client wants to receive only failures.
@@ -15,7 +15,7 @@ package struct DeleteDocument: Equatable, Sendable {
     }
 
     /// Amazon S3 API Reference, DeleteObjects.
-    package static let mostKeys = 1_000
+    package static let maxKeys = 1_000
     /// Enough for a thousand keys of a kilobyte, of which XML makes up to six, and their versions.
     package static let limitBytes = 8 << 20
 
@@ -25,7 +25,7 @@ package struct DeleteDocument: Equatable, Sendable {
     package init(_ body: [UInt8]) throws(S3Refusal) {
         let root = try XMLElement.read(request: body)
         let objects = root.children.filter { $0.name == "Object" }
-        guard root.name == "Delete", (1...Self.mostKeys).contains(objects.count) else {
+        guard root.name == "Delete", (1...Self.maxKeys).contains(objects.count) else {
             throw S3Refusal(.malformedXML)
         }
         self.isQuiet = root.first("Quiet")?.text.lowercased() == "true"
@@ -52,7 +52,7 @@ package struct DeleteDocument: Equatable, Sendable {
         if text == "*" { return .present }
         let bare =
             text.utf8.first == UInt8(ascii: "\"") ? String(text.dropFirst().dropLast()) : text
-        guard let tag = EntityTag(bare) else { throw S3Refusal(.malformedXML) }
+        guard let tag = ObjectETag(bare) else { throw S3Refusal(.malformedXML) }
         return .matches(tag)
     }
 }

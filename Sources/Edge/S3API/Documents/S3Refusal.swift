@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Gateway
 import ObjectAccess
 import Signing
@@ -21,8 +21,8 @@ package struct S3Refusal: Error, Equatable, Sendable {
         self.refusal = refusal
     }
 
-    package init(of fault: AccessFault) { self.init(Refusal(of: fault)) }
-    package init(of fault: BodyFault) { self.init(Refusal(of: fault)) }
+    package init(of error: AccessError) { self.init(Refusal(of: error)) }
+    package init(of error: BodyError) { self.init(Refusal(of: error)) }
 
     /// 405, with the methods that the resource has.
     static func methodNotAllowed(but allowed: String) -> S3Refusal {
@@ -55,9 +55,9 @@ package struct S3Refusal: Error, Equatable, Sendable {
 
 /// Turns faults of access into S3's refusals.
 func refusing<Value>(
-    _ work: () async throws(AccessFault) -> Value
+    _ work: () async throws(AccessError) -> Value
 ) async throws(S3Refusal) -> Value {
-    do throws(AccessFault) { return try await work() } catch { throw S3Refusal(of: error) }
+    do throws(AccessError) { return try await work() } catch { throw S3Refusal(of: error) }
 }
 
 /// Turns refusals that all doors share into S3's.

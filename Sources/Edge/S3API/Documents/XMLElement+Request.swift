@@ -1,16 +1,16 @@
-import Documents
+import Formats
 import Gateway
 
 extension XMLElement {
     /// Enough for documents that set something: a thousand rules with eight elements each.
-    private static let usualElements = 8_192
+    private static let defaultElements = 8_192
 
     /// The outermost element of a request's body. Throws `MalformedXML` unless the body is one
     /// document within the limits.
     package static func read(
-        request body: [UInt8], elementLimit: Int = XMLElement.usualElements
+        request body: [UInt8], elementLimit: Int = XMLElement.defaultElements
     ) throws(S3Refusal) -> XMLElement {
-        do throws(Fault) { return try Self.read(body, elementLimit: elementLimit) } catch {
+        do throws(Failure) { return try Self.read(body, elementLimit: elementLimit) } catch {
             throw S3Refusal(.malformedXML)
         }
     }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -11,7 +11,7 @@ enum ListingOperations {
         let list = ListObjects(
             bucket: bucket, prefix: listing.prefix, delimiter: listing.delimiter,
             start: listing.start, limit: max(1, listing.maxKeys))
-        var page = try await refusing { () throws(AccessFault) in
+        var page = try await refusing { () throws(AccessError) in
             try await request.access.list(list, deadline: request.deadline)
         }
         // The client only wants to know whether the bucket exists.
@@ -21,7 +21,7 @@ enum ListingOperations {
 
     static func listVersions(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
         let listing = try MemberListingRequest<VersionName>(versions: request.query)
-        var page = try await refusing { () throws(AccessFault) in
+        var page = try await refusing { () throws(AccessError) in
             try await request.access.list(listing.list(in: bucket), deadline: request.deadline)
         }
         if listing.limit == 0 { page = VersionPage() }
@@ -94,7 +94,7 @@ extension ListStart {
 extension XMLWriter {
     mutating func facts(of object: ListedObject, _ owner: OwnerID?) {
         self.element("LastModified", ISOTime.text(object.modified))
-        self.element("ETag", "\"\(object.entityTag)\"")
+        self.element("ETag", "\"\(object.etag)\"")
         for checksum in object.checksums {
             self.element("ChecksumAlgorithm", checksum.algorithm.name.uppercased())
         }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -8,15 +8,15 @@ import Primitives
 /// The attributes that GetObjectAttributes returns (Amazon S3 API Reference), by their names in
 /// `x-amz-object-attributes`.
 package enum ObjectAttributeName: String, CaseIterable, Sendable {
-    case entityTag = "ETag"
+    case etag = "ETag"
     case checksum = "Checksum"
     case parts = "ObjectParts"
     case storageClass = "StorageClass"
     case size = "ObjectSize"
 
     /// The attributes that a request names. Throws if it names none, or an unknown one.
-    package static func read(_ fields: Fields) throws(S3Refusal) -> Set<ObjectAttributeName> {
-        let text = String(decoding: fields.joined("x-amz-object-attributes") ?? [], as: UTF8.self)
+    package static func read(_ headers: Headers) throws(S3Refusal) -> Set<ObjectAttributeName> {
+        let text = String(decoding: headers.joined("x-amz-object-attributes") ?? [], as: UTF8.self)
         var names: Set<ObjectAttributeName> = []
         for word in text.split(separator: ",") {
             guard let name = ObjectAttributeName(rawValue: String(word.filter { $0 != " " })) else {
@@ -52,26 +52,26 @@ package struct ObjectPartPage: Equatable, Sendable {
 
 package enum AttributesOperation {
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
-        let names = try ObjectAttributeName.read(request.fields)
+        let names = try ObjectAttributeName.read(request.headers)
         let version = try request.query.version()
         // A reader, because a head does not know the parts.
-        let reader = try await refusing { () throws(AccessFault) in
+        let reader = try await refusing { () throws(AccessError) in
             try await request.access.read(
                 HashedObject(object.key, in: object.bucket), version: version,
                 on: request.exchange.loop, deadline: request.deadline)
         }
         let plan = try reading { () throws(Refusal) in
-            try ReadPlan(.head, request.fields, reader.head)
+            try ReadPlan(.head, request.headers, reader.head)
         }
         if case .preconditionFailed = plan { throw S3Refusal(.preconditionFailed) }
         if case .notModified = plan { return await request.respond(.notModified) }
         let parts =
             names.contains(.parts)
             ? try await self.parts(of: reader, request) : nil
-        var fields = request.exchange.makeFields()
-        fields.add("Last-Modified", date: reader.head.modified)
-        fields.add(version: reader.head.version)
-        await request.respond(self.document(names, of: reader.head, parts), fields)
+        var headers = request.exchange.makeHeaders()
+        headers.add("Last-Modified", date: reader.head.modified)
+        headers.add(version: reader.head.version)
+        await request.respond(self.document(names, of: reader.head, parts), headers)
     }
 
     /// Nil for an object that was uploaded in one piece.
@@ -82,12 +82,12 @@ package enum AttributesOperation {
             return nil
         }
         let limit = try PageParameter.limit(
-            request.fields.text("x-amz-max-parts"), of: "x-amz-max-parts")
+            request.headers.text("x-amz-max-parts"), of: "x-amz-max-parts")
         let marker = try PageParameter.partNumber(
-            request.fields.text("x-amz-part-number-marker"), of: "x-amz-part-number-marker")
+            request.headers.text("x-amz-part-number-marker"), of: "x-amz-part-number-marker")
         var parts: [ListedPart] = []
         if let first = marker.map(\.next) ?? .least, limit > 0 {
-            parts = try await refusing { () throws(AccessFault) in
+            parts = try await refusing { () throws(AccessError) in
                 try await reader.listParts(from: first, limit: limit, deadline: request.deadline)
             }
         }
@@ -101,7 +101,7 @@ package enum AttributesOperation {
         var xml = XMLWriter()
         xml.element("GetObjectAttributesResponse", namespace: XMLWriter.s3Namespace) { xml in
             // Only here without quotes.
-            if names.contains(.entityTag) { xml.element("ETag", head.entityTag.text) }
+            if names.contains(.etag) { xml.element("ETag", head.etag.text) }
             if names.contains(.checksum), !head.checksums.isEmpty {
                 xml.element("Checksum") { $0.checksums(head.checksums, withType: true) }
             }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import ObjectAccess
@@ -17,28 +17,28 @@ package enum CopyOperations {
     static func copyObject(
         to target: ObjectName, _ request: S3Request
     ) async throws(S3Refusal) {
-        let copy = try CopyRequest(request.fields, to: target)
+        let copy = try CopyRequest(request.headers, to: target)
         try await self.authoriseSource(copy.source, request)
-        let outcome = try await refusingCopy { () throws(AccessFault) in
+        let outcome = try await refusingCopy { () throws(AccessError) in
             try await request.access.copy(
                 copy.source, to: target, copy.options, on: request.exchange.loop,
                 deadline: request.deadline, check: copy.refusal(of:))
         }
         let copied = try outcome.get()
-        var fields = request.exchange.makeFields()
-        fields.add(version: copied.version)
+        var headers = request.exchange.makeHeaders()
+        headers.add(version: copied.version)
         if let source = copy.source.version {
-            fields.addChecked("x-amz-copy-source-version-id", source.text)
+            headers.addChecked("x-amz-copy-source-version-id", source.text)
         }
-        await request.respond(self.document(of: copied), fields)
+        await request.respond(self.document(of: copied), headers)
     }
 
     static func copyPart(
         _ number: PartNumber, of upload: UploadID, of target: ObjectName, _ request: S3Request
     ) async throws(S3Refusal) {
-        let copy = try PartCopyRequest(request.fields)
+        let copy = try PartCopyRequest(request.headers)
         try await self.authoriseSource(copy.source, request)
-        let outcome = try await refusingCopy { () throws(AccessFault) in
+        let outcome = try await refusingCopy { () throws(AccessError) in
             try await request.access.copyPart(
                 number, of: upload, of: target, from: copy.source, on: request.exchange.loop,
                 deadline: request.deadline, choose: copy.range(of:))
@@ -47,7 +47,7 @@ package enum CopyOperations {
         var xml = XMLWriter()
         xml.element("CopyPartResult", namespace: XMLWriter.s3Namespace) {
             $0.element("LastModified", ISOTime.text(part.modified))
-            $0.element("ETag", "\"\(part.entityTag)\"")
+            $0.element("ETag", "\"\(part.etag)\"")
             $0.checksums(part.checksums, withType: false)
         }
         await request.respond(xml)
@@ -57,7 +57,7 @@ package enum CopyOperations {
         var xml = XMLWriter()
         xml.element("CopyObjectResult", namespace: XMLWriter.s3Namespace) {
             $0.element("LastModified", ISOTime.text(copied.modified))
-            $0.element("ETag", "\"\(copied.entityTag)\"")
+            $0.element("ETag", "\"\(copied.etag)\"")
             $0.checksums(copied.checksums, withType: true)
         }
         return xml
@@ -66,9 +66,9 @@ package enum CopyOperations {
 
 /// Like `refusing`, for requests in which the version that cannot be read is the source of a copy.
 private func refusingCopy<Value>(
-    _ work: () async throws(AccessFault) -> Value
+    _ work: () async throws(AccessError) -> Value
 ) async throws(S3Refusal) -> Value {
-    do throws(AccessFault) { return try await work() } catch {
+    do throws(AccessError) { return try await work() } catch {
         if case .isDeleteMarker = error {
             throw S3Refusal(
                 .invalidRequest, "The source of the copy is a delete marker, which has no bytes")

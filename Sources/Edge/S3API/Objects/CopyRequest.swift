@@ -12,22 +12,22 @@ package struct CopyRequest: Sendable {
     package private(set) var options = CopyOptions()
 
     /// - Parameter target: the name of the copy.
-    package init(_ fields: Fields, to target: ObjectName) throws(S3Refusal) {
-        try PutRequest.refuseUnknown(fields, mayCopy: true)
-        if fields.stated("x-amz-copy-source-range") != nil {
+    package init(_ headers: Headers, to target: ObjectName) throws(S3Refusal) {
+        try PutRequest.refuseUnknown(headers, mayCopy: true)
+        if headers.stated("x-amz-copy-source-range") != nil {
             throw S3Refusal(
                 .invalidRequest, "x-amz-copy-source-range belongs to the copy of a part")
         }
-        self.source = try Self.source(fields)
-        self.conditions = try Self.conditions(fields)
+        self.source = try Self.source(headers)
+        self.conditions = try Self.conditions(headers)
         self.options.precondition = try reading { () throws(Refusal) in
-            try ObjectPrecondition(fields)
+            try ObjectPrecondition(headers)
         }
-        if try Self.replacesMetadata(fields) {
+        if try Self.replacesMetadata(headers) {
             self.options.attributes = try reading { () throws(Refusal) in
-                try ObjectAttributes(fields)
+                try ObjectAttributes(headers)
             }
-        } else if self.source == CopySource(target), !Self.changesSomething(fields) {
+        } else if self.source == CopySource(target), !Self.changesSomething(headers) {
             throw S3Refusal(
                 .invalidRequest,
                 "This copy request is illegal because it is trying to copy an object to itself "
@@ -47,8 +47,8 @@ package struct CopyRequest: Sendable {
         "Copy Source must mention the source bucket and key: sourcebucket/sourcekey")
 
     /// `bucket/key`, percent-encoded, with or without a slash before it and a version after it.
-    package static func source(_ fields: Fields) throws(S3Refusal) -> CopySource {
-        guard let value = fields.combined("x-amz-copy-source") else { throw self.malformedSource }
+    package static func source(_ headers: Headers) throws(S3Refusal) -> CopySource {
+        guard let value = headers.combined("x-amz-copy-source") else { throw self.malformedSource }
         let parts = value.split(
             separator: UInt8(ascii: "?"), maxSplits: 1, omittingEmptySubsequences: false)
         let version = parts.count > 1 ? try S3Query(parts[1]).version() : nil
@@ -64,13 +64,13 @@ package struct CopyRequest: Sendable {
     }
 
     /// The conditions that `x-amz-copy-source-if-…` set on the source.
-    package static func conditions(_ fields: Fields) throws(S3Refusal) -> Conditions {
+    package static func conditions(_ headers: Headers) throws(S3Refusal) -> Conditions {
         var conditions = Conditions()
-        conditions.match = try self.tags(fields.joined("x-amz-copy-source-if-match"))
-        conditions.noneMatch = try self.tags(fields.joined("x-amz-copy-source-if-none-match"))
-        conditions.modifiedSince = fields.combined("x-amz-copy-source-if-modified-since")
+        conditions.match = try self.tags(headers.joined("x-amz-copy-source-if-match"))
+        conditions.noneMatch = try self.tags(headers.joined("x-amz-copy-source-if-none-match"))
+        conditions.modifiedSince = headers.combined("x-amz-copy-source-if-modified-since")
             .flatMap { HTTPDate.parse($0[...]) }
-        conditions.unmodifiedSince = fields.combined("x-amz-copy-source-if-unmodified-since")
+        conditions.unmodifiedSince = headers.combined("x-amz-copy-source-if-unmodified-since")
             .flatMap { HTTPDate.parse($0[...]) }
         return conditions
     }
@@ -83,8 +83,8 @@ package struct CopyRequest: Sendable {
         return list
     }
 
-    private static func replacesMetadata(_ fields: Fields) throws(S3Refusal) -> Bool {
-        switch fields.text("x-amz-metadata-directive") {
+    private static func replacesMetadata(_ headers: Headers) throws(S3Refusal) -> Bool {
+        switch headers.text("x-amz-metadata-directive") {
         case nil, "COPY": return false
         case "REPLACE": return true
         default: throw S3Refusal(.invalidArgument, "Unknown metadata directive.")
@@ -93,8 +93,8 @@ package struct CopyRequest: Sendable {
 
     /// Every object has this storage class and encryption, but a client that names them asks for a
     /// change.
-    private static func changesSomething(_ fields: Fields) -> Bool {
-        fields.contains("x-amz-storage-class") || fields.contains("x-amz-server-side-encryption")
+    private static func changesSomething(_ headers: Headers) -> Bool {
+        headers.contains("x-amz-storage-class") || headers.contains("x-amz-server-side-encryption")
     }
 }
 

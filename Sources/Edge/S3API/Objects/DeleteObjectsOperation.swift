@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import ObjectAccess
 import Primitives
@@ -47,7 +47,7 @@ enum DeleteObjectsOperation {
         by deadline: Instant
     ) async -> ItemDeletion {
         guard let key = item.object else { return .refused(S3Refusal(.keyTooLong)) }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             if let text = item.version {
                 guard let version = VersionName(text) else {
                     return .refused(S3Refusal(.noSuchVersion))

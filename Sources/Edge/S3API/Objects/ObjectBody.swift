@@ -25,7 +25,7 @@ package final class ObjectBody: BodySource {
     private static let inputBytes = 64 << 10
 
     package private(set) var verifiedChecksums: [ObjectChecksum]
-    /// Why the body was refused, if that says more than a `BodyFault`.
+    /// Why the body was refused, if that says more than a `BodyError`.
     package private(set) var refusal: S3Refusal?
 
     /// - Parameters:
@@ -43,7 +43,7 @@ package final class ObjectBody: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         var bytes = [UInt8](repeating: 0, count: limit)
         let count = try await self.read(into: &bytes, at: 0..<limit)
         bytes.removeLast(limit - count)
@@ -52,7 +52,7 @@ package final class ObjectBody: BodySource {
 
     package func read(
         into bytes: inout [UInt8], at part: Range<Int>
-    ) async throws(BodyFault) -> Int {
+    ) async throws(BodyError) -> Int {
         if self.isEnded { return 0 }
         guard self.decoder != nil else {
             let count = try await self.source.read(into: &bytes, at: part)
@@ -81,7 +81,7 @@ package final class ObjectBody: BodySource {
     }
 
     /// The next bytes of the object in the input; nil if more input is needed.
-    private func unwrapped() throws(BodyFault) -> Range<Int>? {
+    private func unwrapped() throws(BodyError) -> Range<Int>? {
         if !self.unread.isEmpty { return self.unread }
         while let event = try self.nextEvent() {
             switch event {
@@ -97,13 +97,13 @@ package final class ObjectBody: BodySource {
         return nil
     }
 
-    private func nextEvent() throws(BodyFault) -> AWSChunkedDecoder.Event? {
+    private func nextEvent() throws(BodyError) -> AWSChunkedDecoder.Event? {
         do throws(AWSChunkedDecoder.Malformed) {
             return try self.decoder?.next(self.input, from: &self.position)
         } catch { throw self.refused(error) }
     }
 
-    private func inputEnded() throws(BodyFault) {
+    private func inputEnded() throws(BodyError) {
         self.isEnded = true
         let event: AWSChunkedDecoder.Event?
         do throws(AWSChunkedDecoder.Malformed) {
@@ -112,7 +112,7 @@ package final class ObjectBody: BodySource {
         if case .ended(let trailer) = event { try self.finish(trailer: trailer) }
     }
 
-    private func chunkEnded(_ signature: String?) throws(BodyFault) {
+    private func chunkEnded(_ signature: String?) throws(BodyError) {
         guard self.chain != nil else { return }
         let hash = self.chunkDigest.finish()
         self.chunkDigest = SHA256Digest()
@@ -124,7 +124,7 @@ package final class ObjectBody: BodySource {
     private static let trailerSignature = "x-amz-trailer-signature"
 
     /// Checks the whole body against the checksum in the head or in the trailer.
-    private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws(BodyFault) {
+    private func finish(trailer: [AWSChunkedDecoder.TrailerLine]) throws(BodyError) {
         try self.checkSignature(of: trailer)
         guard let wanted = self.form.checksum, let checksum = self.checksum else { return }
         let expected: [UInt8]
@@ -145,7 +145,7 @@ package final class ObjectBody: BodySource {
 
     private func checkSignature(
         of trailer: [AWSChunkedDecoder.TrailerLine]
-    ) throws(BodyFault) {
+    ) throws(BodyError) {
         guard self.chain != nil, !trailer.isEmpty else { return }
         let signed = trailer.filter { $0.name != Self.trailerSignature }
         let text = signed.map { "\($0.name):\($0.value)\n" }.joined()
@@ -155,8 +155,8 @@ package final class ObjectBody: BodySource {
         guard holds == true else { throw self.refused(S3Refusal(.signatureDoesNotMatch)) }
     }
 
-    private func refused(_ fault: AWSChunkedDecoder.Malformed) -> BodyFault {
-        switch fault {
+    private func refused(_ error: AWSChunkedDecoder.Malformed) -> BodyError {
+        switch error {
         case .truncated: .truncated
         case .trailer: self.refused(S3Refusal(.malformedTrailer))
         case .chunkLine, .chunkEnd, .bytesBehindEnd:
@@ -164,7 +164,7 @@ package final class ObjectBody: BodySource {
         }
     }
 
-    private func refused(_ refusal: S3Refusal) -> BodyFault {
+    private func refused(_ refusal: S3Refusal) -> BodyError {
         self.refusal = refusal
         return .malformed(refusal.code)
     }

@@ -8,7 +8,7 @@ import Signing
 package enum ObjectOperations {
     /// Answers GetObject and HeadObject.
     static func get(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
-        try self.refuseCustomerKeys(request.fields)
+        try self.refuseCustomerKeys(request.headers)
         var response = ObjectResponse()
         response.version = try request.query.version()
         response.includesVersion = true
@@ -17,7 +17,7 @@ package enum ObjectOperations {
         }
         if request.query.contains("partNumber") { response.part = try request.query.partNumber() }
         response.includesChecksums =
-            request.fields.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
+            request.headers.text("x-amz-checksum-mode")?.uppercased() == "ENABLED"
         do throws(Refusal) {
             try await response.serve(
                 HashedObject(object.key, in: object.bucket), of: request.access,
@@ -34,7 +34,7 @@ package enum ObjectOperations {
     ) async -> Refusal {
         guard refusal.kind == .noSuchKey else { return refusal }
         var refusal = refusal
-        do throws(AccessFault) {
+        do throws(AccessError) {
             let known = try await request.access.buckets.knownBucket(
                 object.bucket, deadline: request.deadline)
             guard known.versioning != .never else { return refusal }
@@ -47,9 +47,9 @@ package enum ObjectOperations {
     }
 
     /// The cluster always encrypts objects, with its own keys.
-    static func refuseCustomerKeys(_ fields: Fields) throws(S3Refusal) {
-        for index in 0..<fields.count {
-            let name = fields.name(at: index)
+    static func refuseCustomerKeys(_ headers: Headers) throws(S3Refusal) {
+        for index in 0..<headers.count {
+            let name = headers.name(at: index)
             if name.starts(with: "x-amz-server-side-encryption-customer-".utf8) {
                 throw S3Refusal(.notImplemented, "Keys of clients are not implemented")
             }
@@ -57,25 +57,25 @@ package enum ObjectOperations {
     }
 
     static func put(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
-        if request.fields.contains("x-amz-copy-source") {
+        if request.headers.contains("x-amz-copy-source") {
             return try await CopyOperations.copyObject(to: object, request)
         }
         let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
         let body = request.body(put.form)
         let stored: StoredObject
-        do throws(AccessFault) {
+        do throws(AccessError) {
             stored = try await request.access.put(
                 object.key, in: object.bucket, body, put.options, on: request.exchange.loop,
                 deadline: request.deadline)
         } catch {
             throw body.refusal ?? put.refusal(of: error)
         }
-        var fields = request.exchange.makeFields()
-        fields.add(etag: stored.entityTag)
-        fields.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))
-        fields.add(version: stored.version)
-        stored.checksums.add(to: &fields)
-        await request.exchange.respond(.ok, fields)
+        var headers = request.exchange.makeHeaders()
+        headers.add(etag: stored.etag)
+        headers.addChecked("x-holdfast-sha256", Hex.encode(stored.sha256))
+        headers.add(version: stored.version)
+        stored.checksums.add(to: &headers)
+        await request.exchange.respond(.ok, headers)
     }
 
     /// Conditions are about the current version.
@@ -89,30 +89,30 @@ package enum ObjectOperations {
     ]
 
     static func delete(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
-        for name in self.unknownConditions where request.fields.stated(name) != nil {
+        for name in self.unknownConditions where request.headers.stated(name) != nil {
             throw .notImplemented(header: name)
         }
         let precondition = try reading { () throws(Refusal) in
-            try ObjectPrecondition(request.fields)
+            try ObjectPrecondition(request.headers)
         }
-        var fields = request.exchange.makeFields()
+        var headers = request.exchange.makeHeaders()
         if let version = try request.query.version() {
             guard precondition == .none else { throw self.versionWithCondition }
-            let wasMarker = try await refusing { () throws(AccessFault) in
+            let wasMarker = try await refusing { () throws(AccessError) in
                 try await request.access.delete(
                     version, of: object.key, in: object.bucket, deadline: request.deadline)
             }
-            fields.add(version)
-            if wasMarker { fields.addChecked("x-amz-delete-marker", "true") }
+            headers.add(version)
+            if wasMarker { headers.addChecked("x-amz-delete-marker", "true") }
         } else {
-            let deletion = try await refusing { () throws(AccessFault) in
+            let deletion = try await refusing { () throws(AccessError) in
                 try await request.access.delete(
                     object.key, in: object.bucket, precondition: precondition,
                     deadline: request.deadline)
             }
-            if case .hidden(let marker) = deletion { fields.add(deleteMarker: marker) }
+            if case .hidden(let marker) = deletion { headers.add(deleteMarker: marker) }
         }
-        await request.exchange.respond(.noContent, fields)
+        await request.exchange.respond(.noContent, headers)
     }
 }
 

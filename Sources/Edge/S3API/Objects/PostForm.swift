@@ -75,13 +75,13 @@ package struct PostForm: Equatable, Sendable {
         {
             throw S3Refusal(.notImplemented, "Tags are not implemented")
         }
-        var block = FieldBlock()
+        var block = HeaderBlock()
         for (name, value) in self.fields {
             let isStored =
                 Self.headers.contains(name)
                 || name.hasPrefix("x-amz-") && !Self.proof.contains(name)
             guard isStored || name == "acl" else { continue }
-            do throws(FieldFault) {
+            do throws(HeaderError) {
                 try block.add(name == "acl" ? "x-amz-acl" : name, value)
             } catch {
                 throw S3Refusal(.invalidArgument, "The field \(name) is no value of a header")
@@ -106,7 +106,7 @@ package struct PostForm: Equatable, Sendable {
     }
 
     package func success(
-        _ key: ObjectKey, in bucket: BucketName, entityTag: String
+        _ key: ObjectKey, in bucket: BucketName, etag: String
     ) -> Success {
         let address = self["success_action_redirect"] ?? self["redirect"] ?? ""
         if address.hasBytePrefix("https://") || address.hasBytePrefix("http://") {
@@ -116,7 +116,7 @@ package struct PostForm: Equatable, Sendable {
             let mark = address.utf8.contains(UInt8(ascii: "?")) ? "&" : "?"
             return .redirect(
                 "\(address)\(mark)bucket=\(bucket)&key=\(coded(key.utf8))"
-                    + "&etag=\(coded("\"\(entityTag)\"".utf8))")
+                    + "&etag=\(coded("\"\(etag)\"".utf8))")
         }
         switch self["success_action_status"] {
         case "200": return .ok

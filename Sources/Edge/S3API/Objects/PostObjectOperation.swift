@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -13,7 +13,7 @@ import Signing
 package enum PostObjectOperation {
     /// Whether the request's body is a form, which has its own signature.
     static func isForm(_ head: RequestHead) -> Bool {
-        guard head.method == .post, let type = head.fields.first("content-type") else {
+        guard head.method == .post, let type = head.headers.first("content-type") else {
             return false
         }
         return FormDecoder(contentType: type) != nil
@@ -26,17 +26,17 @@ package enum PostObjectOperation {
     }
 
     static func post(
-        _ exchange: DoorExchange, _ access: ObjectAccess, _ authority: Authority,
+        _ exchange: APIExchange, _ access: ObjectAccess, _ authority: Authority,
         _ authenticator: RequestAuthenticator
     ) async throws(S3Refusal) {
         let call = try S3Call(
             exchange.head.method, path: exchange.path, query: S3Query(exchange.head.query))
         // A client without a valid signature learns nothing else.
         guard let bucket = call.bucket, call.key == nil, call.route.name == "PostObject",
-            let decoder = FormDecoder(contentType: exchange.head.fields.first("content-type") ?? [])
+            let decoder = FormDecoder(contentType: exchange.head.headers.first("content-type") ?? [])
         else { throw S3Refusal(.accessDenied) }
         let file = FormFile(ExchangeBody(exchange), decoder)
-        let form = try await file.readFields()
+        let form = try await file.readHeaders()
         guard let policyText = form["policy"] else { throw S3Refusal(.accessDenied) }
         let signer: Principal
         do throws(Refusal) {
@@ -63,49 +63,49 @@ package enum PostObjectOperation {
         let put = try PutRequest(form.putHead(), payload: .unsigned)
         let body = ObjectBody(file, put.form, chain: nil)
         let stored: StoredObject
-        do throws(AccessFault) {
+        do throws(AccessError) {
             stored = try await ObjectAccess(access, for: signer, exchange).put(
                 key, in: bucket, body, put.options, on: exchange.loop, deadline: exchange.deadline)
         } catch { throw file.refusal ?? body.refusal ?? put.refusal(of: error) }
         await self.respond(
-            form.success(key, in: bucket, entityTag: stored.entityTag.text), of: stored, object,
+            form.success(key, in: bucket, etag: stored.etag.text), of: stored, object,
             exchange)
     }
 
     private static func respond(
         _ success: PostForm.Success, of stored: StoredObject, _ name: ObjectName,
-        _ exchange: DoorExchange
+        _ exchange: APIExchange
     ) async {
-        var fields = exchange.makeFields()
-        fields.add(etag: stored.entityTag)
-        fields.add(version: stored.version)
+        var headers = exchange.makeHeaders()
+        headers.add(etag: stored.etag)
+        headers.add(version: stored.version)
         let key = PercentCoding.encode(Array(name.key.utf8), keepingSlashes: true)
         let location = exchange.url(of: "/\(name.bucket)/\(String(decoding: key, as: UTF8.self))")
         switch success {
         case .redirect(let address):
-            fields.addChecked("Location", PercentCoding.escapeBeyondASCII(address))
-            await exchange.respond(.seeOther, fields)
+            headers.addChecked("Location", PercentCoding.escapeBeyondASCII(address))
+            await exchange.respond(.seeOther, headers)
         case .noContent, .ok:
-            fields.addChecked("Location", location)
-            await exchange.respond(success == .ok ? .ok : .noContent, fields)
+            headers.addChecked("Location", location)
+            await exchange.respond(success == .ok ? .ok : .noContent, headers)
         case .created:
-            fields.addChecked("Location", location)
-            fields.addChecked("Content-Type", "application/xml")
+            headers.addChecked("Location", location)
+            headers.addChecked("Content-Type", "application/xml")
             let xml = Self.document(
-                ofPosted: name, at: location, entityTag: stored.entityTag.text)
-            await exchange.respond(.created, fields, body: xml.bytes)
+                ofPosted: name, at: location, etag: stored.etag.text)
+            await exchange.respond(.created, headers, body: xml.bytes)
         }
     }
 
     package static func document(
-        ofPosted name: ObjectName, at location: String, entityTag: String
+        ofPosted name: ObjectName, at location: String, etag: String
     ) -> XMLWriter {
         var xml = XMLWriter()
         xml.element("PostResponse") { xml in
             xml.element("Location", location)
             xml.element("Bucket", name.bucket.text)
             xml.element("Key", utf8: name.key.utf8)
-            xml.element("ETag", "\"\(entityTag)\"")
+            xml.element("ETag", "\"\(etag)\"")
         }
         return xml
     }
@@ -123,7 +123,7 @@ package final class FormFile: BodySource {
     private static let inputBytes = 64 << 10
 
     package var allowed: ClosedRange<UInt64> = 0...UInt64.max
-    /// Why the body was refused, if that says more than a `BodyFault`.
+    /// Why the body was refused, if that says more than a `BodyError`.
     package private(set) var refusal: S3Refusal?
 
     package init(_ source: any BodySource, _ decoder: FormDecoder) {
@@ -132,15 +132,15 @@ package final class FormFile: BodySource {
     }
 
     /// Reads the fields before the file. Call it once, before reading the file.
-    package func readFields() async throws(S3Refusal) -> PostForm {
-        var fields: [(name: String, value: [UInt8])] = []
+    package func readHeaders() async throws(S3Refusal) -> PostForm {
+        var headers: [(name: String, value: [UInt8])] = []
         while true {
             switch try self.formEvent() {
-            case .field(let name, let value): fields.append((name, value))
-            case .fileBegan(let name): return try PostForm(fields, fileName: name)
+            case .field(let name, let value): headers.append((name, value))
+            case .fileBegan(let name): return try PostForm(headers, fileName: name)
             case .needsMore:
                 let bytes: [UInt8]
-                do throws(BodyFault) {
+                do throws(BodyError) {
                     bytes = try await self.source.next(upTo: Self.inputBytes)
                 } catch { throw S3Refusal(of: error) }
                 guard !bytes.isEmpty else { throw S3Refusal(.malformedForm) }
@@ -150,7 +150,7 @@ package final class FormFile: BodySource {
         }
     }
 
-    package func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    package func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         while self.rest.isEmpty, !self.isOver {
             switch try self.nextEvent() {
             case .fileBytes(let bytes):
@@ -176,12 +176,12 @@ package final class FormFile: BodySource {
         return Array(self.rest.prefix(limit))
     }
 
-    private func nextEvent() throws(BodyFault) -> FormDecoder.Event {
+    private func nextEvent() throws(BodyError) -> FormDecoder.Event {
         do throws(S3Refusal) { return try self.formEvent() } catch { throw self.refused(error) }
     }
 
     private func formEvent() throws(S3Refusal) -> FormDecoder.Event {
-        do throws(FormFault) { return try self.decoder.next() } catch {
+        do throws(FormError) { return try self.decoder.next() } catch {
             switch error {
             case .malformed: throw S3Refusal(.malformedForm)
             case .fieldsTooLarge: throw S3Refusal(.formFieldsTooLarge)
@@ -192,7 +192,7 @@ package final class FormFile: BodySource {
         }
     }
 
-    private func refused(_ refusal: S3Refusal) -> BodyFault {
+    private func refused(_ refusal: S3Refusal) -> BodyError {
         self.refusal = refusal
         return .malformed(refusal.code)
     }

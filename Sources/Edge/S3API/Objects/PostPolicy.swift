@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Gateway
 import Primitives
 import Signing

@@ -21,9 +21,9 @@ package struct PutRequest: Sendable {
         _ head: RequestHead, payload: SigV4Payload, mayLackLength: Bool = false,
         statesChecksum: Bool = true
     ) throws(S3Refusal) {
-        try Self.refuseUnknown(head.fields)
+        try Self.refuseUnknown(head.headers)
         self.options = try reading { () throws(Refusal) in try PutOptions(head) }
-        if !mayLackLength, head.framing == .none, !head.fields.contains("content-length") {
+        if !mayLackLength, head.framing == .none, !head.headers.contains("content-length") {
             throw S3Refusal(.missingContentLength)
         }
         switch payload {
@@ -33,20 +33,20 @@ package struct PutRequest: Sendable {
         case .unsigned: break
         case .signedChunks(let withTrailer):
             self.form.encoding = .chunks(isSigned: true)
-            try self.readChunked(head.fields, withTrailer: withTrailer)
+            try self.readChunked(head.headers, withTrailer: withTrailer)
         case .unsignedChunksWithTrailer:
             self.form.encoding = .chunks(isSigned: false)
-            try self.readChunked(head.fields, withTrailer: true)
+            try self.readChunked(head.headers, withTrailer: true)
         }
-        if statesChecksum { try self.readChecksum(head.fields) }
-        self.options.statedChunks = try Self.statedChunks(head.fields)
+        if statesChecksum { try self.readChecksum(head.headers) }
+        self.options.statedChunks = try Self.statedChunks(head.headers)
     }
 
     /// The chunks into which a client cuts a body: `x-holdfast-chunk-sha256: SIZE=HEX, …`, sizes in
     /// bytes and hashes in hexadecimal, in the order of the body. The edge cuts there, checks each
     /// chunk against its hash, and does not store a chunk that the bucket has already.
-    package static func statedChunks(_ fields: Fields) throws(S3Refusal) -> [StatedChunk] {
-        guard let value = fields.joined("x-holdfast-chunk-sha256") else { return [] }
+    package static func statedChunks(_ headers: Headers) throws(S3Refusal) -> [StatedChunk] {
+        guard let value = headers.joined("x-holdfast-chunk-sha256") else { return [] }
         var chunks: [StatedChunk] = []
         for item in value.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
             let words = item.filter { $0 != UInt8(ascii: " ") }
@@ -66,12 +66,12 @@ package struct PutRequest: Sendable {
 
     /// The object's length is that without the encoding, and has its own field.
     private mutating func readChunked(
-        _ fields: Fields, withTrailer: Bool
+        _ headers: Headers, withTrailer: Bool
     ) throws(S3Refusal) {
-        guard let text = fields.text("x-amz-decoded-content-length"), let length = UInt64(text)
+        guard let text = headers.text("x-amz-decoded-content-length"), let length = UInt64(text)
         else { throw S3Refusal(.missingContentLength) }
         self.options.stated.sizeBytes = length
-        guard withTrailer, let trailer = fields.text("x-amz-trailer"), !trailer.isEmpty else {
+        guard withTrailer, let trailer = headers.text("x-amz-trailer"), !trailer.isEmpty else {
             return
         }
         guard let algorithm = Self.algorithm(ofField: trailer.lowercased()) else {
@@ -90,10 +90,10 @@ package struct PutRequest: Sendable {
         return ChecksumAlgorithm.allCases.first { $0.name == word }
     }
 
-    private mutating func readChecksum(_ fields: Fields) throws(S3Refusal) {
+    private mutating func readChecksum(_ headers: Headers) throws(S3Refusal) {
         var found: ObjectChecksum?
-        for index in 0..<fields.count {
-            let name = String(decoding: fields.name(at: index), as: UTF8.self)
+        for index in 0..<headers.count {
+            let name = String(decoding: headers.name(at: index), as: UTF8.self)
             guard name.hasPrefix(Self.checksumPrefix),
                 !Self.notChecksums.contains(
                     String(name.dropFirst(Self.checksumPrefix.utf8.count)))
@@ -105,7 +105,7 @@ package struct PutRequest: Sendable {
             guard let algorithm = Self.algorithm(ofField: name) else {
                 throw S3Refusal(.invalidRequest, "\(name) names no checksum that is known")
             }
-            let text = String(decoding: fields.value(at: index), as: UTF8.self)
+            let text = String(decoding: headers.value(at: index), as: UTF8.self)
             guard let value = Base64.decode(text), value.count == algorithm.sizeBytes else {
                 throw S3Refusal(.invalidRequest, "Value for \(name) header is invalid")
             }
@@ -132,9 +132,9 @@ package struct PutRequest: Sendable {
 
     /// S3 has one code for a SHA-256 that was signed and another for one that was stated in a
     /// field.
-    func refusal(of fault: AccessFault) -> S3Refusal {
-        if fault == .bodyMismatch(.sha256), !self.isSignedHash { return S3Refusal(.badDigest) }
-        return S3Refusal(of: fault)
+    func refusal(of error: AccessError) -> S3Refusal {
+        if error == .bodyMismatch(.sha256), !self.isSignedHash { return S3Refusal(.badDigest) }
+        return S3Refusal(of: error)
     }
 
     /// Checks a whole body against what was stated of it.
@@ -166,31 +166,31 @@ package struct PutRequest: Sendable {
     ]
 
     static func refuseUnknown(
-        _ fields: Fields, mayCopy: Bool = false
+        _ headers: Headers, mayCopy: Bool = false
     ) throws(S3Refusal) {
-        for name in self.unknown where fields.stated(name) != nil {
+        for name in self.unknown where headers.stated(name) != nil {
             throw .notImplemented(header: name)
         }
-        if !mayCopy, fields.contains("x-amz-copy-source") {
+        if !mayCopy, headers.contains("x-amz-copy-source") {
             throw .notImplemented(header: "x-amz-copy-source")
         }
-        if let hold = fields.stated("x-amz-object-lock-legal-hold"), hold != "OFF" {
+        if let hold = headers.stated("x-amz-object-lock-legal-hold"), hold != "OFF" {
             throw .notImplemented(header: "x-amz-object-lock-legal-hold")
         }
-        try AccessListOperations.check(fields)
-        try ObjectOperations.refuseCustomerKeys(fields)
-        if let encryption = fields.stated("x-amz-server-side-encryption"), encryption != "AES256" {
+        try AccessListOperations.check(headers)
+        try ObjectOperations.refuseCustomerKeys(headers)
+        if let encryption = headers.stated("x-amz-server-side-encryption"), encryption != "AES256" {
             throw S3Refusal(.notImplemented, "Only AES256 is implemented")
         }
-        if let storageClass = fields.stated("x-amz-storage-class"), storageClass != "STANDARD" {
+        if let storageClass = headers.stated("x-amz-storage-class"), storageClass != "STANDARD" {
             throw S3Refusal(.invalidStorageClass)
         }
     }
 
     /// Conditions are checked when an upload is completed. To ignore one before could store what
     /// the client wants to prevent.
-    static func refuseConditions(_ fields: Fields) throws(S3Refusal) {
-        for name: StaticString in ["if-match", "if-none-match"] where fields.contains(name) {
+    static func refuseConditions(_ headers: Headers) throws(S3Refusal) {
+        for name: StaticString in ["if-match", "if-none-match"] where headers.contains(name) {
             throw .notImplemented(header: name)
         }
     }

@@ -6,11 +6,11 @@ import Primitives
 /// The parts of an object that CompleteMultipartUpload makes, checked against the stored ones.
 package struct ChosenParts: Equatable, Sendable {
     /// The least size of any part but the last (Amazon S3, "Multipart upload limits").
-    package static let leastPartBytes: UInt64 = 5 << 20
+    package static let minPartBytes: UInt64 = 5 << 20
 
     /// In the object's order.
     package let parts: [ListedPart]
-    package let entityTag: EntityTag
+    package let etag: ObjectETag
     package let checksums: [ObjectChecksum]
     package var sizeBytes: UInt64 { self.parts.reduce(0) { $0 + $1.size } }
 
@@ -25,7 +25,7 @@ package struct ChosenParts: Equatable, Sendable {
         for named in document.parts {
             rest = rest.drop { $0.number < named.number }
             guard let part = rest.first, part.number == named.number,
-                part.entityTag.text == named.entityTag
+                part.etag.text == named.etag
             else { throw Self.refusal(.invalidPart, named) }
             if let stated = named.checksum {
                 guard part.checksums.contains(stated) else {
@@ -34,28 +34,28 @@ package struct ChosenParts: Equatable, Sendable {
             }
             parts.append(part)
         }
-        for part in parts.dropLast() where part.size < Self.leastPartBytes {
+        for part in parts.dropLast() where part.size < Self.minPartBytes {
             var refusal = S3Refusal(.entityTooSmall)
             refusal.details = [
                 .init("ProposedSize", "\(part.size)"),
-                .init("MinSizeAllowed", "\(Self.leastPartBytes)"),
-                .init("PartNumber", "\(part.number)"), .init("ETag", part.entityTag.text),
+                .init("MinSizeAllowed", "\(Self.minPartBytes)"),
+                .init("PartNumber", "\(part.number)"), .init("ETag", part.etag.text),
             ]
             throw refusal
         }
-        let digests = parts.compactMap { Hex.decode($0.entityTag.text) }
+        let digests = parts.compactMap { Hex.decode($0.etag.text) }
         guard digests.count == parts.count,
-            let tag = EntityTag(ComposedChecksum.entityTag(of: digests))
+            let tag = ObjectETag(ComposedChecksum.etag(of: digests))
         else { throw S3Refusal(.internalError, cause: "a part's entity tag is no digest") }
         self.parts = parts
-        self.entityTag = tag
+        self.etag = tag
         let whole = checksum.flatMap { Self.compose($0, of: parts) }
         self.checksums = whole.map { [$0] } ?? []
     }
 
     package func completion(_ precondition: ObjectPrecondition) -> UploadCompletion {
         UploadCompletion(
-            parts: self.parts.map(\.number), entityTag: self.entityTag,
+            parts: self.parts.map(\.number), etag: self.etag,
             checksums: self.checksums, precondition: precondition)
     }
 
@@ -64,7 +64,7 @@ package struct ChosenParts: Equatable, Sendable {
     ) -> S3Refusal {
         var refusal = S3Refusal(code)
         refusal.details = [
-            .init("PartNumber", "\(part.number)"), .init("ETag", part.entityTag),
+            .init("PartNumber", "\(part.number)"), .init("ETag", part.etag),
         ]
         return refusal
     }

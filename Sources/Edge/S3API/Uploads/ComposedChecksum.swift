@@ -8,7 +8,7 @@ package enum ComposedChecksum {
     /// The entity tag: the MD5 of the parts' MD5 digests, and how many parts there are.
     ///
     /// - Parameter digests: 16 bytes each, in the parts' order.
-    package static func entityTag(of digests: [[UInt8]]) -> String {
+    package static func etag(of digests: [[UInt8]]) -> String {
         Hex.encode(MD5.hash(Array(digests.joined()))) + "-\(digests.count)"
     }
 

@@ -12,10 +12,10 @@ package struct PartCopyRequest: Sendable {
     /// First and last byte; nil: the whole object.
     private let bytes: ClosedRange<UInt64>?
 
-    package init(_ fields: Fields) throws(S3Refusal) {
-        self.source = try CopyRequest.source(fields)
-        self.conditions = try CopyRequest.conditions(fields)
-        guard let text = fields.text("x-amz-copy-source-range") else {
+    package init(_ headers: Headers) throws(S3Refusal) {
+        self.source = try CopyRequest.source(headers)
+        self.conditions = try CopyRequest.conditions(headers)
+        guard let text = headers.text("x-amz-copy-source-range") else {
             self.bytes = nil
             return
         }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import Primitives
@@ -19,7 +19,7 @@ package enum UploadDocuments {
     }
 
     package static func completed(
-        _ key: ObjectKey, in bucket: BucketName, location: String, entityTag: String,
+        _ key: ObjectKey, in bucket: BucketName, location: String, etag: String,
         checksums: [ObjectChecksum]
     ) -> XMLWriter {
         var xml = XMLWriter()
@@ -27,7 +27,7 @@ package enum UploadDocuments {
             xml.element("Location", location)
             xml.element("Bucket", bucket.text)
             xml.element("Key", utf8: key.utf8)
-            xml.element("ETag", "\"\(entityTag)\"")
+            xml.element("ETag", "\"\(etag)\"")
             xml.checksums(checksums, withType: true)
         }
         return xml
@@ -58,8 +58,8 @@ package enum UploadDocuments {
                 xml.element("Upload") { xml in
                     xml.element("Key", utf8: coded(upload.key.utf8))
                     xml.element("UploadId", upload.id.text)
-                    xml.person("Initiator", owner)
-                    xml.person("Owner", owner)
+                    xml.user("Initiator", owner)
+                    xml.user("Owner", owner)
                     xml.element("StorageClass", "STANDARD")
                     xml.element("Initiated", ISOTime.text(upload.opened))
                     if let checksum = upload.checksum { xml.checksumKind(checksum) }
@@ -81,8 +81,8 @@ package enum UploadDocuments {
             xml.element("Bucket", upload.bucket.text)
             xml.element("Key", utf8: key.utf8)
             xml.element("UploadId", upload.id.text)
-            xml.person("Initiator", owner)
-            xml.person("Owner", owner)
+            xml.user("Initiator", owner)
+            xml.user("Owner", owner)
             xml.element("StorageClass", "STANDARD")
             if let checksum { xml.checksumKind(checksum) }
             xml.element("PartNumberMarker", marker?.rawValue ?? 0)
@@ -95,7 +95,7 @@ package enum UploadDocuments {
                 xml.element("Part") { xml in
                     xml.element("PartNumber", part.number.rawValue)
                     xml.element("LastModified", ISOTime.text(part.modified))
-                    xml.element("ETag", "\"\(part.entityTag)\"")
+                    xml.element("ETag", "\"\(part.etag)\"")
                     xml.element("Size", part.size)
                     xml.checksums(part.checksums, withType: false)
                 }
@@ -123,7 +123,7 @@ extension MemberListStart {
 }
 
 extension XMLWriter {
-    fileprivate mutating func person(_ name: StaticString, _ owner: OwnerID) {
+    fileprivate mutating func user(_ name: StaticString, _ owner: OwnerID) {
         self.element(name) { xml in
             xml.element("ID", owner.text)
             xml.element("DisplayName", owner.text)
@@ -168,9 +168,9 @@ extension UploadChecksum.Kind {
 extension UploadChecksum {
     /// Reads the fields of CreateMultipartUpload: an algorithm, and how the checksum of the whole
     /// object is made from those of the parts (Amazon S3, "Checking object integrity").
-    static func read(_ fields: Fields) throws(S3Refusal) -> UploadChecksum? {
-        let kindText = fields.text("x-amz-checksum-type")?.uppercased()
-        guard let name = fields.text("x-amz-checksum-algorithm")?.lowercased() else {
+    static func read(_ headers: Headers) throws(S3Refusal) -> UploadChecksum? {
+        let kindText = headers.text("x-amz-checksum-type")?.uppercased()
+        guard let name = headers.text("x-amz-checksum-algorithm")?.lowercased() else {
             guard kindText == nil else {
                 throw S3Refusal(
                     .invalidRequest, "x-amz-checksum-type needs x-amz-checksum-algorithm")

@@ -10,37 +10,37 @@ import Signing
 /// upload").
 enum UploadOperations {
     static func create(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
-        try PutRequest.refuseConditions(request.fields)
+        try PutRequest.refuseConditions(request.headers)
         let put = try PutRequest(
             request.exchange.head, payload: request.requester.payload, mayLackLength: true)
-        let checksum = try UploadChecksum.read(request.fields)
-        let upload = try await refusing { () throws(AccessFault) in
+        let checksum = try UploadChecksum.read(request.headers)
+        let upload = try await refusing { () throws(AccessError) in
             try await request.access.openUpload(
                 of: object.key, in: object.bucket, attributes: put.options.attributes,
                 checksum: checksum, deadline: request.deadline)
         }
-        var fields = request.exchange.makeFields()
+        var headers = request.exchange.makeHeaders()
         if let checksum {
-            fields.addChecked(
+            headers.addChecked(
                 "x-amz-checksum-algorithm", checksum.algorithm.name.uppercased())
-            fields.addChecked("x-amz-checksum-type", checksum.kind.text)
+            headers.addChecked("x-amz-checksum-type", checksum.kind.text)
         }
         await request.respond(
-            UploadDocuments.opened(upload, of: object.key, in: object.bucket), fields)
+            UploadDocuments.opened(upload, of: object.key, in: object.bucket), headers)
     }
 
     /// Answers UploadPart and UploadPartCopy.
     static func putPart(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         let upload = try request.query.uploadID()
         let number = try request.query.partNumber()
-        try PutRequest.refuseConditions(request.fields)
-        if request.fields.contains("x-amz-copy-source") {
+        try PutRequest.refuseConditions(request.headers)
+        if request.headers.contains("x-amz-copy-source") {
             return try await CopyOperations.copyPart(number, of: upload, of: object, request)
         }
         let put = try PutRequest(request.exchange.head, payload: request.requester.payload)
         let body = request.body(put.form)
         let stored: StoredPart
-        do throws(AccessFault) {
+        do throws(AccessError) {
             try await request.access.checkEncoding(
                 of: put.options.attributes, in: object.bucket, deadline: request.deadline)
             stored = try await request.access.putPart(
@@ -50,10 +50,10 @@ enum UploadOperations {
         } catch {
             throw body.refusal ?? put.refusal(of: error)
         }
-        var fields = request.exchange.makeFields()
-        fields.add(etag: stored.entityTag)
-        stored.checksums.add(to: &fields, withType: false)
-        await request.exchange.respond(.ok, fields)
+        var headers = request.exchange.makeHeaders()
+        headers.add(etag: stored.etag)
+        stored.checksums.add(to: &headers, withType: false)
+        await request.exchange.respond(.ok, headers)
     }
 
     static func listParts(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
@@ -61,12 +61,12 @@ enum UploadOperations {
         let limit = try request.query.pageLimit("max-parts")
         let marker = try PageParameter.partNumber(
             request.query.text("part-number-marker"), of: "part-number-marker")
-        let state = try await refusing { () throws(AccessFault) in
+        let state = try await refusing { () throws(AccessError) in
             try await request.access.upload(
                 upload.id, of: object.key, in: upload.bucket, deadline: request.deadline)
         }
         guard case .open(let opened, _) = state else { throw S3Refusal(.noSuchUpload) }
-        var page = try await refusing { () throws(AccessFault) in
+        var page = try await refusing { () throws(AccessError) in
             try await request.access.listParts(
                 of: upload.id, in: upload.bucket, after: marker, limit: max(1, limit),
                 deadline: request.deadline)
@@ -82,14 +82,14 @@ enum UploadOperations {
     static func complete(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         let upload = try request.query.uploadID()
         let precondition = try reading { () throws(Refusal) in
-            try ObjectPrecondition(request.fields)
+            try ObjectPrecondition(request.headers)
         }
-        let stated = try StatedCompletion(request.fields)
+        let stated = try StatedCompletion(request.headers)
         // The checksums in the head are those of the object, not of this document.
         let body = try await request.collectBody(
             limitBytes: CompleteDocument.limitBytes, statesChecksum: false)
         let document = try CompleteDocument(body)
-        let outcome = try await refusing { () throws(AccessFault) in
+        let outcome = try await refusing { () throws(AccessError) in
             try await request.access.completeUpload(
                 upload, of: object.key, in: object.bucket, deadline: request.deadline
             ) { (contents) -> Result<UploadCompletion, S3Refusal> in
@@ -106,20 +106,20 @@ enum UploadOperations {
         }
         let completed = try outcome.get()
         let path = String(decoding: request.exchange.path, as: UTF8.self)
-        var fields = request.exchange.makeFields()
-        fields.add(version: completed.version)
+        var headers = request.exchange.makeHeaders()
+        headers.add(version: completed.version)
         await request.respond(
             UploadDocuments.completed(
                 object.key, in: object.bucket, location: request.exchange.url(of: path),
-                entityTag: completed.entityTag.text, checksums: completed.checksums), fields)
+                etag: completed.etag.text, checksums: completed.checksums), headers)
     }
 
     static func abort(_ object: ObjectName, _ request: S3Request) async throws(S3Refusal) {
         let upload = try request.query.uploadID()
-        if let text = request.fields.combined("x-amz-if-match-initiated-time"), !text.isEmpty {
+        if let text = request.headers.combined("x-amz-if-match-initiated-time"), !text.isEmpty {
             try await self.checkOpened(upload, of: object, at: text[...], request)
         }
-        try await refusing { () throws(AccessFault) in
+        try await refusing { () throws(AccessError) in
             try await request.access.abortUpload(
                 upload, of: object.key, in: object.bucket, deadline: request.deadline)
         }
@@ -133,7 +133,7 @@ enum UploadOperations {
         guard let time = HTTPDate.parse(text) else {
             throw S3Refusal(.invalidArgument, "x-amz-if-match-initiated-time is no date")
         }
-        let state = try await refusing { () throws(AccessFault) in
+        let state = try await refusing { () throws(AccessError) in
             try await request.access.upload(
                 upload, of: object.key, in: object.bucket, deadline: request.deadline)
         }
@@ -143,7 +143,7 @@ enum UploadOperations {
 
     static func list(_ bucket: BucketName, _ request: S3Request) async throws(S3Refusal) {
         let listing = try MemberListingRequest<UploadID>(uploads: request.query)
-        var page = try await refusing { () throws(AccessFault) in
+        var page = try await refusing { () throws(AccessError) in
             try await request.access.listUploads(
                 listing.list(in: bucket), deadline: request.deadline)
         }
@@ -159,8 +159,8 @@ struct StatedCompletion {
     private let checksums: [(algorithm: ChecksumAlgorithm, text: String)]
     private let kind: UploadChecksum.Kind?
 
-    init(_ fields: Fields) throws(S3Refusal) {
-        if let text = fields.text("x-amz-mp-object-size") {
+    init(_ headers: Headers) throws(S3Refusal) {
+        if let text = headers.text("x-amz-mp-object-size") {
             guard let size = UInt64(text) else {
                 throw S3Refusal(.invalidRequest, "x-amz-mp-object-size is no size")
             }
@@ -169,18 +169,18 @@ struct StatedCompletion {
             self.sizeBytes = nil
         }
         var checksums: [(algorithm: ChecksumAlgorithm, text: String)] = []
-        for index in 0..<fields.count {
-            let name = String(decoding: fields.name(at: index), as: UTF8.self)
+        for index in 0..<headers.count {
+            let name = String(decoding: headers.name(at: index), as: UTF8.self)
             guard
                 let algorithm = ChecksumAlgorithm.allCases.first(where: {
                     name == "x-amz-checksum-\($0.name)"
                 })
             else { continue }
             checksums.append(
-                (algorithm, String(decoding: fields.value(at: index), as: UTF8.self)))
+                (algorithm, String(decoding: headers.value(at: index), as: UTF8.self)))
         }
         self.checksums = checksums
-        self.kind = try fields.stated("x-amz-checksum-type").map { text throws(S3Refusal) in
+        self.kind = try headers.stated("x-amz-checksum-type").map { text throws(S3Refusal) in
             guard let kind = UploadChecksum.Kind(text: text.uppercased()) else {
                 throw S3Refusal(
                     .invalidRequest, "Value for x-amz-checksum-type header is invalid")

@@ -2,7 +2,7 @@ import Primitives
 
 /// Reads a `multipart/related` body (RFC 2387) of small files, each with its length.
 package struct BulkParts {
-    package enum Fault: Error, Equatable {
+    package enum Failure: Error, Equatable {
         case malformed
         /// A file or its fields are too long to be held in memory.
         case tooLarge
@@ -10,7 +10,7 @@ package struct BulkParts {
 
     package struct Part: Equatable, Sendable {
         /// By their names in lower case.
-        package let fields: [String: String]
+        package let headers: [String: String]
         package let bytes: [UInt8]
     }
 
@@ -32,7 +32,7 @@ package struct BulkParts {
     private var bytes: [UInt8] = []
     private var position = 0
     /// Of the file that is being read.
-    private var head: (fields: [String: String], length: Int)?
+    private var head: (headers: [String: String], length: Int)?
 
     /// Nil for another content type, and for one without a boundary.
     package init?(contentType: String) {
@@ -52,18 +52,18 @@ package struct BulkParts {
         self.bytes += bytes
     }
 
-    package mutating func next() throws(Fault) -> Event {
-        guard let (fields, length) = self.head else { return try self.readHead() }
+    package mutating func next() throws(Failure) -> Event {
+        guard let (headers, length) = self.head else { return try self.readHead() }
         guard self.bytes.count - self.position >= length else { return .needsMore }
         let part = Part(
-            fields: fields, bytes: Array(self.bytes[self.position..<(self.position + length)]))
+            headers: headers, bytes: Array(self.bytes[self.position..<(self.position + length)]))
         self.position += length
         self.head = nil
         return .part(part)
     }
 
     /// Reads a delimiter and the fields behind it.
-    private mutating func readHead() throws(Fault) -> Event {
+    private mutating func readHead() throws(Failure) -> Event {
         while let line = self.line(from: self.position), line.isEmpty {
             self.position = line.endIndex + 2
         }
@@ -72,7 +72,7 @@ package struct BulkParts {
         let rest = mark.dropFirst(self.delimiter.count)
         if rest.elementsEqual("--".utf8) { return .ended }
         guard rest.isEmpty else { throw .malformed }
-        var fields: [String: String] = [:]
+        var headers: [String: String] = [:]
         var next = mark.endIndex + 2
         while true {
             guard let line = self.line(from: next) else { return try self.more() }
@@ -81,18 +81,18 @@ package struct BulkParts {
             guard let text = String(validating: line, as: UTF8.self),
                 let colon = text.firstIndex(of: ":")
             else { throw .malformed }
-            fields[text[..<colon].lowercased()] = String(text[text.index(after: colon)...].trimmed)
+            headers[text[..<colon].lowercased()] = String(text[text.index(after: colon)...].trimmed)
         }
-        guard let length = fields["content-length"].flatMap({ Int($0) }), length >= 0 else {
+        guard let length = headers["content-length"].flatMap({ Int($0) }), length >= 0 else {
             throw .malformed
         }
         guard length <= Self.partBytes else { throw .tooLarge }
         self.position = next
-        self.head = (fields, length)
+        self.head = (headers, length)
         return try self.next()
     }
 
-    private func more() throws(Fault) -> Event {
+    private func more() throws(Failure) -> Event {
         guard self.bytes.count - self.position <= Self.headBytes else { throw .tooLarge }
         return .needsMore
     }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -23,7 +23,7 @@ struct BulkUpload {
         guard request.head.method == .post else {
             throw DAVProblem(Refusal.methodNotAllowed(but: "POST"))
         }
-        guard let type = request.head.fields.text("content-type"),
+        guard let type = request.head.headers.text("content-type"),
             let parts = BulkParts(contentType: type)
         else { throw DAVProblem(.unsupportedMediaType, "The body must be multipart/related") }
         try await Self(request: request).serve(parts)
@@ -44,7 +44,7 @@ struct BulkUpload {
         var batch: [File] = []
         while true {
             let event: BulkParts.Event
-            do throws(BulkParts.Fault) { event = try parts.next() } catch {
+            do throws(BulkParts.Failure) { event = try parts.next() } catch {
                 throw error == .tooLarge
                     ? DAVProblem(.contentTooLarge, "Send files of this size one at a time")
                     : .malformed("The body is no sequence of files with their lengths")
@@ -52,13 +52,13 @@ struct BulkUpload {
             switch event {
             case .needsMore:
                 let bytes: [UInt8]
-                do throws(BodyFault) { bytes = try await body.next(upTo: Self.pieceBytes) } catch {
+                do throws(BodyError) { bytes = try await body.next(upTo: Self.pieceBytes) } catch {
                     throw DAVProblem(body.refusal ?? Refusal(of: error))
                 }
                 guard !bytes.isEmpty else { throw .malformed("The body ends too early") }
                 parts.take(bytes)
             case .part(let part):
-                guard let path = part.fields["x-file-path"] else {
+                guard let path = part.headers["x-file-path"] else {
                     throw .malformed("Each file needs the field X-File-Path")
                 }
                 guard answers.count + batch.count < Self.maxFiles else {
@@ -87,12 +87,12 @@ struct BulkUpload {
         guard case .item(let drive, let item) = place.place, !place.isTreeRoot else {
             throw .notFound
         }
-        guard !ObjectAttributes.isEncoding(part.fields["content-encoding"] ?? "") else {
+        guard !ObjectAttributes.isEncoding(part.headers["content-encoding"] ?? "") else {
             throw DAVProblem(Refusal.encodedContent)
         }
         var upload = DriveAccess.Upload(to: item, in: drive, by: self.request.subject)
         upload.precondition = .absent
-        let tag = part.fields["if-match"]
+        let tag = part.headers["if-match"]
         if tag != nil || !self.request.locks.areNone {
             let target = try await self.request.target(place)
             try await self.request.checkLocks(target, .item)
@@ -101,13 +101,13 @@ struct BulkUpload {
                     throw .failed
                 }
                 upload.precondition = target.precondition
-                upload.attributes.metadata = DeadProperties(of: present).fields
+                upload.attributes.metadata = DeadProperties(of: present).headers
             }
         }
         upload.stated.sizeBytes = UInt64(part.bytes.count)
         upload.details.modifiedNanoseconds = try FileOperations.modified(
-            part.fields["x-file-mtime"])
-        if let sum = part.fields["x-file-md5"], !sum.isEmpty {
+            part.headers["x-file-mtime"])
+        if let sum = part.headers["x-file-md5"], !sum.isEmpty {
             let digits = sum.split(separator: ":").last.map(String.init) ?? ""
             guard let digest = Hex.decode(digits), digest.count == 16 else {
                 throw .malformed("X-File-MD5 is no MD5")
@@ -123,11 +123,11 @@ struct BulkUpload {
         let (drives, loop, deadline) = (
             self.request.drives, self.request.exchange.loop, self.request.deadline
         )
-        let results = await withTaskGroup(of: (Int, Result<LocatedItem, DriveFault>).self) {
+        let results = await withTaskGroup(of: (Int, Result<LocatedItem, DriveError>).self) {
             group in
             for (place, file) in files.enumerated() {
                 group.addTask {
-                    do throws(DriveFault) {
+                    do throws(DriveError) {
                         let stored = try await drives.store(
                             DigestedBody(BytesSource(file.bytes)), file.upload, on: loop,
                             deadline: max(deadline, loop.now + .seconds(10)))
@@ -135,7 +135,7 @@ struct BulkUpload {
                     } catch { return (place, .failure(error)) }
                 }
             }
-            var results: [Int: Result<LocatedItem, DriveFault>] = [:]
+            var results: [Int: Result<LocatedItem, DriveError>] = [:]
             for await (place, result) in group { results[place] = result }
             return results
         }
@@ -147,7 +147,7 @@ struct BulkUpload {
             let answer =
                 switch results[place] {
                 case .success(let stored): self.describe(stored, file)
-                case .failure(let fault): Self.describe(await self.problem(fault, file))
+                case .failure(let failure): Self.describe(await self.problem(failure, file))
                 case nil: Self.describe(.failed)
                 }
             answers.append(.init(file.path, answer))
@@ -156,14 +156,14 @@ struct BulkUpload {
     }
 
     /// Why a file wasn't stored, as `PUT` would say it.
-    private func problem(_ fault: DriveFault, _ file: File) async -> DAVProblem {
-        guard case .refused(.changed) = fault, file.upload.precondition == .absent else {
-            return DAVProblem(fault)
+    private func problem(_ failure: DriveError, _ file: File) async -> DAVProblem {
+        guard case .refused(.changed) = failure, file.upload.precondition == .absent else {
+            return DAVProblem(failure)
         }
         do throws(DAVProblem) {
             let target = try await self.request.target(file.place)
             _ = try self.request.precondition(forBytesAt: target)
-            return DAVProblem(fault)
+            return DAVProblem(failure)
         } catch { return error }
     }
 

@@ -5,7 +5,7 @@ import Primitives
 /// in the file. Parts have numbers up to 10,000, so an offset is divided by a unit that fits the file.
 package struct ChunkPlan: Equatable {
     /// No client sends smaller chunks than this, but the last.
-    private static let leastUnit: UInt64 = 1_000_000
+    private static let minUnit: UInt64 = 1_000_000
     private static let most = UInt64(CatalogLimits.partsPerUpload)
 
     package struct Chunk: Equatable {
@@ -22,7 +22,7 @@ package struct ChunkPlan: Equatable {
 
     /// - Parameter unit: any number. The nearest one that fits a file is used.
     package init(unit: UInt64) {
-        self.unit = min(max(unit, Self.leastUnit), CatalogLimits.objectBytes)
+        self.unit = min(max(unit, Self.minUnit), CatalogLimits.objectBytes)
     }
 
     /// - Parameter size: of the file, as the client states it; nil: it hasn't.

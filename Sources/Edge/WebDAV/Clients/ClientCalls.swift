@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,10 +8,10 @@ import Primitives
 /// What sync clients ask beside WebDAV: what the server is, what it can do, and who is signed in.
 enum ClientCalls {
     /// Answers what needs no sign-in. False if the request asks for something else.
-    static func answerStranger(_ exchange: DoorExchange) async throws(DAVProblem) -> Bool {
+    static func answerStranger(_ exchange: APIExchange) async throws(DAVProblem) -> Bool {
         let head = exchange.head
         if head.method == .options {
-            await DAVDoor.describe(exchange)
+            await WebDAVAPI.describe(exchange)
             return true
         }
         guard head.method == .get || head.method == .head else { return false }
@@ -19,7 +19,7 @@ enum ClientCalls {
         case "/status.php":
             await self.respond(exchange, self.status(for: head))
         // Phones ask it to find out whether they have a network.
-        case "/index.php/204": await exchange.respond(.noContent, exchange.makeFields())
+        case "/index.php/204": await exchange.respond(.noContent, exchange.makeHeaders())
         default: return false
         }
         return true
@@ -31,7 +31,7 @@ enum ClientCalls {
     }
 
     private static func isNextcloud(_ head: RequestHead) -> Bool {
-        head.fields.text("user-agent")?.lowercased().contains("nextcloud") == true
+        head.headers.text("user-agent")?.lowercased().contains("nextcloud") == true
     }
 
     /// How often a client asks for changes if it has no push: a minute for those of Nextcloud, which count in seconds,
@@ -45,7 +45,7 @@ enum ClientCalls {
         return [
             "installed": true, "maintenance": false, "needsDbUpgrade": false,
             "version": .text("\(version).0"), "versionstring": .text(version), "edition": "",
-            // Otherwise phones tell people that the server is too old to be safe.
+            // Otherwise phones tell users that the server is too old to be safe.
             "productname": "Holdfast", "extendedSupport": true,
         ]
     }
@@ -79,7 +79,7 @@ enum ClientCalls {
             "data": data,
         ]
         let query = request.head.query.map { String(decoding: $0, as: UTF8.self) } ?? ""
-        let accepts = request.head.fields.text("accept") ?? ""
+        let accepts = request.head.headers.text("accept") ?? ""
         if query.contains("format=json") || accepts.contains("application/json") {
             await self.respond(
                 request.exchange, JSONValue.object([.init("ocs", document)]).line,
@@ -113,12 +113,12 @@ enum ClientCalls {
     }
 
     /// Clients switch features on by this list alone. So it has only what tests cover (`dav_calls.py`).
-    private static func capabilities(for exchange: DoorExchange) -> JSONValue {
+    private static func capabilities(for exchange: APIExchange) -> JSONValue {
         let numbers = self.version(for: exchange.head)
         // http becomes ws, and https becomes wss.
         let push = "ws" + exchange.url(of: PushConnection.path).dropFirst("http".count)
         var dav: [JSONValue.Member] = [.init("chunking", "1.0")]
-        if ClientHabits(exchange.head).sendsManyFiles { dav.append(.init("bulkupload", "1.0")) }
+        if ClientQuirks(exchange.head).sendsManyFiles { dav.append(.init("bulkupload", "1.0")) }
         return [
             "version": [
                 "major": .integer(numbers[0]), "minor": .integer(numbers[1]),
@@ -146,9 +146,9 @@ enum ClientCalls {
     }
 
     private static func user(_ request: DAVRequest) async throws(DAVProblem) -> JSONValue {
-        let use = try await solving { () throws(DriveFault) in
+        let use = try await mappingErrors { () throws(DriveError) in
             try await request.drives.ask(
-                DriveQuery(request.person.drive, for: request.subject), deadline: request.deadline)
+                DriveQuery(request.user.drive, for: request.subject), deadline: request.deadline)
         }
         let used = use.root.bytes + use.row.reservedBytes
         var quota: [JSONValue.Member] = [.init("used", .integer(used))]
@@ -163,7 +163,7 @@ enum ClientCalls {
             // -3: unlimited.
             quota += [.init("relative", .integer(0)), .init("quota", .integer(-3))]
         }
-        let name = JSONValue.text(request.person.text)
+        let name = JSONValue.text(request.user.text)
         return [
             "id": name, "display-name": name, "displayname": name, "email": "",
             "enabled": true, "quota": .object(quota),
@@ -171,18 +171,18 @@ enum ClientCalls {
     }
 
     static func respond(
-        _ exchange: DoorExchange, _ document: JSONValue, _ status: Status = .ok
+        _ exchange: APIExchange, _ document: JSONValue, _ status: Status = .ok
     ) async {
         await self.respond(exchange, document.line, "application/json", status)
     }
 
     private static func respond(
-        _ exchange: DoorExchange, _ body: [UInt8], _ type: String, _ status: Status = .ok
+        _ exchange: APIExchange, _ body: [UInt8], _ type: String, _ status: Status = .ok
     ) async {
-        var fields = exchange.makeFields()
-        fields.addChecked("Content-Type", type)
-        fields.addChecked("Cache-Control", "no-store")
-        await exchange.respond(status, fields, body: body)
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Content-Type", type)
+        headers.addChecked("Cache-Control", "no-store")
+        await exchange.respond(status, headers, body: body)
     }
 }
 

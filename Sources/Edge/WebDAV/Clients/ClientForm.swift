@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -11,19 +11,19 @@ struct ClientForm {
 
     private var values: [String: String] = [:]
 
-    init(_ exchange: DoorExchange) async throws(DAVProblem) {
+    init(_ exchange: APIExchange) async throws(DAVProblem) {
         if let query = exchange.head.query { try self.read(query) }
         let body = ExchangeBody(exchange, limitBytes: UInt64(Self.limitBytes))
         var bytes: [UInt8] = []
         while true {
             let next: [UInt8]
-            do throws(BodyFault) { next = try await body.next(upTo: Self.limitBytes) } catch {
+            do throws(BodyError) { next = try await body.next(upTo: Self.limitBytes) } catch {
                 throw DAVProblem(body.refusal ?? Refusal(of: error))
             }
             if next.isEmpty { break }
             bytes += next
         }
-        let type = exchange.head.fields.text("content-type")?.lowercased() ?? ""
+        let type = exchange.head.headers.text("content-type")?.lowercased() ?? ""
         guard bytes.isEmpty || !type.hasBytePrefix("multipart/") else {
             throw DAVProblem(.unsupportedMediaType, "The body must be a URL-encoded form or JSON")
         }

@@ -7,7 +7,7 @@ import Primitives
 import Synchronization
 import Wire
 
-/// Sign-ins that a program has begun, and that a person finishes in a browser. Edges tell each other of them, because the
+/// Sign-ins that a program has begun, and that a user finishes in a browser. Edges tell each other of them, because the
 /// browser may use another one.
 final class LoginFlows: Sendable {
     /// What a program needs from then on.
@@ -65,7 +65,7 @@ final class LoginFlows: Sendable {
                 page: SHA256.hash(Array(page.utf8)), name: result.name, token: result.token))
     }
 
-    /// The result, only once; nil if the person hasn't finished yet.
+    /// The result, only once; nil if the user hasn't finished yet.
     func takeResult(_ poll: String) -> Result? {
         let hash = SHA256.hash(Array(poll.utf8))
         let found = self.flows.withLock { flows in
@@ -82,8 +82,8 @@ final class LoginFlows: Sendable {
     }
 
     func receive(_ message: [UInt8]) {
-        do throws(FormatFault) { self.apply(try LoginNews(decoding: message)) } catch {
-            // Another release has sent it. The person begins again.
+        do throws(FormatError) { self.apply(try LoginNews(decoding: message)) } catch {
+            // Another release has sent it. The user begins again.
         }
     }
 
@@ -134,7 +134,7 @@ package enum LoginNews: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == 1 else { throw .unknownVersion(Int(version)) }
         let at = reader.offset

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 import HTTPTransport
@@ -14,11 +14,11 @@ struct LoginOperations {
     /// How phones get the result of their own page.
     private static let phoneScheme = "nc"
 
-    let people: PersonAuthenticator
+    let users: UserAuthenticator
     let flows: LoginFlows
 
     /// False if the request asks for something else.
-    func answer(_ exchange: DoorExchange) async throws(DAVProblem) -> Bool {
+    func answer(_ exchange: APIExchange) async throws(DAVProblem) -> Bool {
         let path = String(decoding: exchange.head.path, as: UTF8.self)
         guard path.hasPrefix(Self.path) else { return false }
         let words = path.dropFirst(Self.path.utf8.count).splitBytes(separator: "/").map(String.init)
@@ -36,12 +36,12 @@ struct LoginOperations {
             }
         case ("flow", nil, 1):
             try await self.show(exchange, for: Self.program(exchange)) { (result) in
-                var fields = exchange.makeFields()
+                var headers = exchange.makeHeaders()
                 let login =
                     "server:\(exchange.url(of: ""))&user:\(result.name)&password:\(result.token)"
-                fields.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
-                fields.addChecked("Cache-Control", "no-store")
-                await exchange.respond(.seeOther, fields)
+                headers.addChecked("Location", "\(Self.phoneScheme)://login/\(login)")
+                headers.addChecked("Cache-Control", "no-store")
+                await exchange.respond(.seeOther, headers)
             }
         default: return false
         }
@@ -60,14 +60,14 @@ struct LoginOperations {
 
     /// Returns a name such as "Nextcloud app on Linux". Anybody can start a sign-in and send its link
     /// to a user, so the name has only words of ours.
-    private static func program(_ exchange: DoorExchange) -> String {
-        let agent = exchange.head.fields.text("user-agent")?.lowercased() ?? ""
+    private static func program(_ exchange: APIExchange) -> String {
+        let agent = exchange.head.headers.text("user-agent")?.lowercased() ?? ""
         let product = Self.products.first { agent.contains($0.0) }?.1 ?? "Unknown app"
         return Self.systems.first { agent.contains($0.0) }.map { "\(product) on \($0.1)" }
             ?? product
     }
 
-    private func begin(_ exchange: DoorExchange) async {
+    private func begin(_ exchange: APIExchange) async {
         let tokens = self.flows.begin(for: Self.program(exchange))
         let address = exchange.url(of: Self.path + "v2/")
         await ClientCalls.respond(
@@ -78,7 +78,7 @@ struct LoginOperations {
             ])
     }
 
-    private func poll(_ exchange: DoorExchange) async throws(DAVProblem) {
+    private func poll(_ exchange: APIExchange) async throws(DAVProblem) {
         let form = try await ClientForm(exchange)
         guard let result = form["token"].flatMap(self.flows.takeResult) else {
             return await ClientCalls.respond(exchange, [], .notFound)
@@ -93,7 +93,7 @@ struct LoginOperations {
 
     /// Shows the page, and signs in by what it sends.
     private func show(
-        _ exchange: DoorExchange, for program: String,
+        _ exchange: APIExchange, for program: String,
         done: (LoginFlows.Result) async -> Void
     ) async throws(DAVProblem) {
         guard exchange.head.method == .post else {
@@ -101,14 +101,14 @@ struct LoginOperations {
         }
         let form = try await ClientForm(exchange)
         let name = form["username"] ?? ""
-        var signIn = PersonAuthenticator.SignIn(
+        var signIn = UserAuthenticator.SignIn(
             name: name, password: form["password"] ?? "",
             label: program,
             address: exchange.request.remoteAddress.host)
         signIn.code = form["code"]
         signIn.scope = .allFiles
         do throws(Refusal) {
-            let session = try await self.people.signIn(signIn, deadline: exchange.deadline)
+            let session = try await self.users.signIn(signIn, deadline: exchange.deadline)
             await done(LoginFlows.Result(name: name, token: session.token))
         } catch {
             guard error.status.rawValue < 500 else { throw DAVProblem(error) }
@@ -118,18 +118,18 @@ struct LoginOperations {
     }
 
     private static func respond(
-        _ exchange: DoorExchange, _ page: String, _ status: Status = .ok
+        _ exchange: APIExchange, _ page: String, _ status: Status = .ok
     ) async {
-        var fields = exchange.makeFields()
-        fields.addChecked("Content-Type", "text/html; charset=utf-8")
-        fields.addChecked("Cache-Control", "no-store")
-        fields.addChecked("Referrer-Policy", "no-referrer")
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Content-Type", "text/html; charset=utf-8")
+        headers.addChecked("Cache-Control", "no-store")
+        headers.addChecked("Referrer-Policy", "no-referrer")
         // No other page may put this one into a frame. Phones are sent on to their own program.
-        fields.addChecked(
+        headers.addChecked(
             "Content-Security-Policy",
             "default-src 'none'; style-src 'self'; img-src 'self'; base-uri 'none'; "
                 + "form-action 'self' \(Self.phoneScheme):; frame-ancestors 'none'")
-        await exchange.respond(status, fields, body: Array(page.utf8))
+        await exchange.respond(status, headers, body: Array(page.utf8))
     }
 }
 

@@ -18,17 +18,17 @@ enum PreviewCalls {
         let form = try await ClientForm(request.exchange)
         let (path, drive) = try await self.file(form, request)
         let (subject, exchange) = (request.subject, request.exchange)
-        let picture = try await solving { () throws(DriveFault) in
-            try await request.drives.picture(
+        let thumbnail = try await mappingErrors { () throws(DriveError) in
+            try await request.drives.thumbnail(
                 of: path, in: drive, for: subject, on: exchange.loop, deadline: exchange.deadline)
         }
-        guard let picture else {
+        guard let thumbnail else {
             throw DAVProblem(.notFound, "No small picture can be made of this file")
         }
         var response = ObjectResponse()
         response.overrides = [("cache-control", "private, no-cache")]
-        try await solving { () throws(Refusal) in
-            try await response.serve(picture, in: drive, of: request.drives.bytes, to: exchange)
+        try await mappingErrors { () throws(Refusal) in
+            try await response.serve(thumbnail, in: drive, of: request.drives.bytes, to: exchange)
         }
         return true
     }

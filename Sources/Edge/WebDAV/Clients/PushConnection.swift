@@ -17,28 +17,28 @@ struct PushConnection {
     private static let careInterval: Duration = .seconds(5)
     private static let pingInterval: Duration = .seconds(30)
     /// A client lists folders after each message.
-    private static let leastInterval: Duration = .seconds(1)
+    private static let minInterval: Duration = .seconds(1)
 
     static func isWanted(by head: RequestHead) -> Bool {
-        head.path.elementsEqual(Self.path.utf8) && head.fields.contains("upgrade")
+        head.path.elementsEqual(Self.path.utf8) && head.headers.contains("upgrade")
     }
 
     static func serve(
-        _ exchange: DoorExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        _ people: PersonAuthenticator
+        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
+        _ users: UserAuthenticator
     ) async throws(DAVProblem) {
-        let opened = try await solving { () throws(Refusal) in
+        let opened = try await mappingErrors { () throws(Refusal) in
             try await exchange.switchToWebSocket()
         }
         guard let socket = opened else { return }
-        do throws(StreamFault) {
+        do throws(StreamError) {
             let deadline = exchange.loop.now + Self.authenticationTimeout
             guard let name = try await socket.nextText(by: deadline),
                 let password = try await socket.nextText(by: deadline)
             else { return }
             let tree = TreeWatch(exchange, drives, mounts) { () async throws(Refusal) in
-                try await people.person(
-                    named: name, password: password, label: DAVDoor.sessionLabel(exchange.head),
+                try await users.user(
+                    named: name, password: password, label: WebDAVAPI.sessionLabel(exchange.head),
                     for: exchange, deadline: exchange.loop.now + Self.stepTimeout)
             }
             defer { tree.end() }
@@ -50,7 +50,7 @@ struct PushConnection {
 
     private static func serve(
         _ socket: WebSocketConnection, _ tree: TreeWatch, on loop: any EventLoop
-    ) async throws(StreamFault) {
+    ) async throws(StreamError) {
         do throws(DAVProblem) { _ = try await tree.next(until: loop.now) } catch {
             // Clients know this text.
             return try await socket.send(
@@ -69,7 +69,7 @@ struct PushConnection {
             if hasChanged {
                 try await socket.send("notify_file")
                 lastSent = loop.now
-                do { try await loop.sleep(for: Self.leastInterval) } catch { return }
+                do { try await loop.sleep(for: Self.minInterval) } catch { return }
             } else if loop.now - lastSent >= Self.pingInterval {
                 try await socket.ping()
                 lastSent = loop.now
@@ -78,14 +78,14 @@ struct PushConnection {
     }
 }
 
-/// Notices changes of everything that a sync client sees of a person.
+/// Notices changes of everything that a sync client sees of a user.
 private final class TreeWatch {
     private static let stepTimeout: Duration = .seconds(10)
 
-    private let exchange: DoorExchange
+    private let exchange: APIExchange
     private let drives: DriveAccess
     private let mounts: Mounts
-    private let authenticate: () async throws(Refusal) -> SignedInPerson?
+    private let authenticate: () async throws(Refusal) -> SignedInUser?
     private var watched: Set<BucketName> = []
     private var watch: DriveWatch?
     /// That of the top folder, which changes with everything below it.
@@ -93,8 +93,8 @@ private final class TreeWatch {
 
     /// - Parameter authenticate: finds out again whether the client may still ask.
     init(
-        _ exchange: DoorExchange, _ drives: DriveAccess, _ mounts: Mounts,
-        authenticate: @escaping () async throws(Refusal) -> SignedInPerson?
+        _ exchange: APIExchange, _ drives: DriveAccess, _ mounts: Mounts,
+        authenticate: @escaping () async throws(Refusal) -> SignedInUser?
     ) {
         self.exchange = exchange
         self.drives = drives
@@ -108,18 +108,18 @@ private final class TreeWatch {
     func next(until deadline: Instant) async throws(DAVProblem) -> Bool {
         let isDue: Bool
         if let watch { isDue = await !watch.next(until: deadline).isEmpty } else { isDue = true }
-        let person = try await solving { () throws(Refusal) in try await self.authenticate() }
-        guard let person else { throw .notSignedIn }
+        let user = try await mappingErrors { () throws(Refusal) in try await self.authenticate() }
+        guard let user else { throw .notSignedIn }
         guard isDue else { return false }
-        let subject = person.subject(at: self.exchange.request.remoteAddress.host)
+        let subject = user.subject(at: self.exchange.request.remoteAddress.host)
         let step = self.exchange.loop.now + Self.stepTimeout
         // Begins before the look, so that nothing is missed in between.
         try await self.follow(subject, step)
         let known = self.tag
         let own = ItemPath()
-        let root = try await solving { () throws(DriveFault) in
+        let root = try await mappingErrors { () throws(DriveError) in
             try await self.drives.find(
-                own, in: subject.person.drive, for: subject, deadline: step)
+                own, in: subject.user.drive, for: subject, deadline: step)
         }
         let found = try await FoundMounts(of: subject, self.mounts, self.drives, step)
         self.tag = found.tag(of: root.item)
@@ -127,10 +127,10 @@ private final class TreeWatch {
     }
 
     private func follow(_ subject: Subject, _ deadline: Instant) async throws(DAVProblem) {
-        let next = try await solving { () throws(DriveFault) -> (Set<BucketName>, DriveWatch)? in
+        let next = try await mappingErrors { () throws(DriveError) -> (Set<BucketName>, DriveWatch)? in
             let list = try await self.mounts.list(
                 of: subject, isFreshOnly: true, deadline: deadline)
-            let drives = Set(list.items.map(\.item.drive)).union([subject.person.drive])
+            let drives = Set(list.items.map(\.item.drive)).union([subject.user.drive])
             guard drives != self.watched else { return nil }
             let watch = try await self.drives.watch(drives, deadline: deadline)
             return (drives, watch)

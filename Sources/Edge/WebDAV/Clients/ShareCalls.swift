@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -25,7 +25,7 @@ struct ShareCalls {
     private static let hiddenPassword = "***redacted***"
 
     private enum Kind: UInt64 {
-        case person = 0
+        case user = 0
         case team = 1
         case link = 3
     }
@@ -48,7 +48,7 @@ struct ShareCalls {
     }
 
     private let request: DAVRequest
-    private var own: BucketName { self.request.person.drive }
+    private var own: BucketName { self.request.user.drive }
 
     init(_ request: DAVRequest) { self.request = request }
 
@@ -69,9 +69,9 @@ struct ShareCalls {
     }
 
     private func solve<Value>(
-        _ call: (DriveAccess, Subject, Instant) async throws(DriveFault) -> Value
+        _ call: (DriveAccess, Subject, Instant) async throws(DriveError) -> Value
     ) async throws(DAVProblem) -> Value {
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await call(self.request.drives, self.request.subject, self.request.deadline)
         }
     }
@@ -109,10 +109,10 @@ struct ShareCalls {
         of place: LocatedItem, in drive: BucketName
     ) async throws(DAVProblem) -> [Share] {
         let path = ItemPath(from: place.item.number)
-        let grants = try await self.solve { drives, subject, deadline throws(DriveFault) in
+        let grants = try await self.solve { drives, subject, deadline throws(DriveError) in
             try await drives.ask(GrantsQuery(on: path, in: drive, for: subject), deadline: deadline)
         }
-        let links = try await self.solve { drives, subject, deadline throws(DriveFault) in
+        let links = try await self.solve { drives, subject, deadline throws(DriveError) in
             try await drives.ask(
                 DriveLinksQuery(to: path, in: drive, for: subject), deadline: deadline)
         }
@@ -120,13 +120,13 @@ struct ShareCalls {
             .map { .grant($0, drive) } + links.map { .link($0, place) }
     }
 
-    /// What the person shares of their own drive.
+    /// What the user shares of their own drive.
     private func all() async throws(DAVProblem) -> [Share] {
         let own = self.own
-        let grants = try await self.solve { drives, subject, deadline throws(DriveFault) in
+        let grants = try await self.solve { drives, subject, deadline throws(DriveError) in
             try await drives.ask(GrantsQuery(on: nil, in: own, for: subject), deadline: deadline)
         }
-        let links = try await self.solve { drives, subject, deadline throws(DriveFault) in
+        let links = try await self.solve { drives, subject, deadline throws(DriveError) in
             try await drives.ask(AllDriveLinksQuery(in: own, for: subject), deadline: deadline)
         }
         var shares = grants.map { Share.grant($0, own) }
@@ -153,12 +153,12 @@ struct ShareCalls {
     private func create(_ form: ClientForm) async throws(DAVProblem) -> JSONValue {
         guard let path = form["path"] else { throw .malformed("path is missing") }
         guard let kind = form["shareType"].flatMap({ UInt64($0) }).flatMap(Kind.init) else {
-            throw .malformed("Files are shared with people and teams, and by links")
+            throw .malformed("Files are shared with users and teams, and by links")
         }
         let (place, drive) = try await self.place(path)
         let role = try SharePermissions.role(in: form, on: place.item, isLink: kind == .link)
         guard kind == .link else {
-            let name = form["shareWith"].flatMap { PersonName($0) }
+            let name = form["shareWith"].flatMap { UserName($0) }
             guard let name, try await self.isKnown(name, kind) else {
                 throw DAVProblem(.notFound, "There is nobody of this name")
             }
@@ -178,15 +178,15 @@ struct ShareCalls {
         var link = DriveAccess.NewLink(
             to: ItemPath(from: place.item.number), in: drive, by: self.request.subject)
         link.label = (form["label"] ?? form["note"] ?? "").prefix(
-            bytes: CatalogLimits.personLabelBytes)
+            bytes: CatalogLimits.userLabelBytes)
         link.password = form["password"]
         link.terms.role = role
         link.lifetimeSeconds = try self.lifetimeSeconds(form)
         let wanted = link
-        let secret = try await self.solve { drives, _, deadline throws(DriveFault) in
+        let secret = try await self.solve { drives, _, deadline throws(DriveError) in
             try await drives.make(wanted, deadline: deadline)
         }
-        self.request.links.add(secret.text, of: self.request.person)
+        self.request.links.add(secret.text, of: self.request.user)
         let token = SessionToken(of: secret.text)
         let shares = try await self.shares(of: place, in: drive)
         for case .link(let made, _) in shares where made.token == token {
@@ -220,13 +220,13 @@ struct ShareCalls {
         return shares.first { $0.id == share.id }.map { self.describe($0) } ?? []
     }
 
-    /// Clients send only what the person has changed, and an empty text to take something away.
+    /// Clients send only what the user has changed, and an empty text to take something away.
     private func change(
         _ link: DriveLink, to place: LocatedItem, _ form: ClientForm
     ) async throws(DAVProblem) -> JSONValue {
         var changes = LinkChanges()
         if form.has("label") {
-            changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.personLabelBytes)
+            changes.label = (form["label"] ?? "").prefix(bytes: CatalogLimits.userLabelBytes)
         }
         changes.role = try SharePermissions.role(in: form, on: place.item, isLink: true)
         if form.has("expireDate") {
@@ -236,7 +236,7 @@ struct ShareCalls {
         let isNew = form.has("password") && form["password"] != Self.hiddenPassword
         let password = isNew ? NewSetting(form["password"]) : nil
         let wanted = changes
-        try await self.solve { drives, subject, deadline throws(DriveFault) in
+        try await self.solve { drives, subject, deadline throws(DriveError) in
             try await drives.change(
                 link, wanted, password: password, by: subject, deadline: deadline)
         }
@@ -252,7 +252,7 @@ struct ShareCalls {
         case .grant(let grant, let drive):
             try await self.set(nil, for: grant.recipient, on: grant.place, in: drive)
         case .link(let link, _):
-            let outcome = try await self.solve { drives, subject, deadline throws(DriveFault) in
+            let outcome = try await self.solve { drives, subject, deadline throws(DriveError) in
                 try await drives.submit(
                     DeleteDriveLink(link.token, in: link.item.drive, by: subject),
                     deadline: deadline)
@@ -262,7 +262,7 @@ struct ShareCalls {
     }
 
     private func set(
-        _ role: DriveRole?, for name: PersonName, on place: LocatedItem, in drive: BucketName
+        _ role: DriveRole?, for name: UserName, on place: LocatedItem, in drive: BucketName
     ) async throws(DAVProblem) {
         _ = try await self.request.change(
             SetGrant(
@@ -270,23 +270,23 @@ struct ShareCalls {
                 by: self.request.subject))
     }
 
-    // MARK: People
+    // MARK: Users
 
-    private func isKnown(_ name: PersonName, _ kind: Kind) async throws(DAVProblem) -> Bool {
-        do throws(DriveFault) {
+    private func isKnown(_ name: UserName, _ kind: Kind) async throws(DAVProblem) -> Bool {
+        do throws(DriveError) {
             let (drives, deadline) = (self.request.drives, self.request.deadline)
             if kind == .team {
                 _ = try await drives.ask(TeamQuery(name), deadline: deadline)
                 return true
             }
-            return try await !drives.ask(PersonQuery(name), deadline: deadline).isRemoved
+            return try await !drives.ask(UserQuery(name), deadline: deadline).isRemoved
         } catch {
             guard error == .refused(.noSuchItem) else { throw DAVProblem(error) }
             return false
         }
     }
 
-    /// People don't see who else has an account. So this finds a whole name, and the person's own teams.
+    /// Users don't see who else has an account. So this finds a whole name, and the user's own teams.
     private func recipients(_ text: String) async throws(DAVProblem) -> JSONValue {
         func entry(_ name: String, _ kind: Kind) -> JSONValue {
             [
@@ -295,17 +295,17 @@ struct ShareCalls {
             ]
         }
         let text = text.lowercased()
-        var people: [JSONValue] = []
-        if let name = PersonName(text), name != self.request.person,
-            try await self.isKnown(name, .person)
+        var users: [JSONValue] = []
+        if let name = UserName(text), name != self.request.user,
+            try await self.isKnown(name, .user)
         {
-            people = [entry(name.text, .person)]
+            users = [entry(name.text, .user)]
         }
         let teams = self.request.subject.teams.map(\.team.text).filter { $0.contains(text) }
         let others = ["remotes", "remote_groups", "emails", "circles", "rooms", "lookup"]
             .map { JSONValue.Member($0, []) }
         let exact: [JSONValue.Member] = [
-            .init("users", .array(people)),
+            .init("users", .array(users)),
             .init("groups", .array(teams.filter { $0 == text }.map { entry($0, .team) })),
         ]
         return .object(
@@ -335,7 +335,7 @@ extension ShareCalls {
             drive = ofGrant
             let isTeam = self.request.subject.teams.contains { $0.team == grant.recipient }
             members += [
-                .init("share_type", .integer((isTeam ? Kind.team : .person).rawValue)),
+                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
                 .init("share_with", .text(grant.recipient.text)),
                 .init("share_with_displayname", .text(grant.recipient.text)),
                 .init("permissions", .integer(SharePermissions.of(grant.grant.role))),
@@ -346,7 +346,7 @@ extension ShareCalls {
             ]
         case .link(let link, _):
             drive = link.item.drive
-            let secret = self.request.links.secret(of: link.token, for: self.request.person)
+            let secret = self.request.links.secret(of: link.token, for: self.request.user)
             let url = secret.map { self.request.exchange.url(of: "/s/\($0)") }
             members += [
                 .init("share_type", .integer(Kind.link.rawValue)),
@@ -355,8 +355,8 @@ extension ShareCalls {
                 .init("password", link.password == nil ? .null : .text(Self.hiddenPassword)),
                 .init("permissions", .integer(SharePermissions.of(link.terms.role))),
                 .init("stime", .integer(link.created.milliseconds / 1_000)),
-                .init("uid_owner", .text(link.maker.text)),
-                .init("displayname_owner", .text(link.maker.text)),
+                .init("uid_owner", .text(link.creator.text)),
+                .init("displayname_owner", .text(link.creator.text)),
                 .init(
                     "expiration",
                     link.ends.map { .text("\(ISOTime.text($0).prefix(10)) 00:00:00") } ?? .null),
@@ -372,7 +372,7 @@ extension ShareCalls {
         )
     }
 
-    /// What somebody shares with the person.
+    /// What somebody shares with the user.
     private func describe(_ found: FoundMount) -> JSONValue {
         let (mount, place) = (found.mount, found.place)
         let id = StableHash.of("\(mount.item.drive):\(mount.item.number)".utf8) & 0x7fff_ffff
@@ -380,9 +380,9 @@ extension ShareCalls {
         return .object(
             [
                 .init("id", .text("\(id)")),
-                .init("share_type", .integer((isTeam ? Kind.team : .person).rawValue)),
-                .init("share_with", .text(self.request.person.text)),
-                .init("share_with_displayname", .text(self.request.person.text)),
+                .init("share_type", .integer((isTeam ? Kind.team : .user).rawValue)),
+                .init("share_with", .text(self.request.user.text)),
+                .init("share_with_displayname", .text(self.request.user.text)),
                 .init("permissions", .integer(SharePermissions.of(place.role))),
                 .init("stime", .integer(place.item.created.milliseconds / 1_000)),
                 .init("uid_owner", .text(place.owner.text)),

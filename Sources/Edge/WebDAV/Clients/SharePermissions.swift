@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 
 /// Translates between roles and the permission bits of the OCS Share API.
 ///

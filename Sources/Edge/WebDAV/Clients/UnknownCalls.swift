@@ -21,7 +21,7 @@ final class UnknownCalls: Sendable {
         let words = head.redactedPath.splitBytes(separator: "/")
         let isCall = words.first == "ocs"
         let path = "/" + (isCall ? words[...] : words.prefix(Self.pathWords)).joined(separator: "/")
-        let agent = (head.fields.text("user-agent") ?? "").prefix(bytes: Self.agentBytes)
+        let agent = (head.headers.text("user-agent") ?? "").prefix(bytes: Self.agentBytes)
         let isNew = self.known.withLock { known in
             known.count < Self.most && known.insert("\(head.method) \(path) \(agent)").inserted
         }

@@ -19,7 +19,7 @@ extension UploadFolders {
         }
         try await self.request.check(target, .item)
         let precondition = try self.request.precondition(forBytesAt: target)
-        let sums = try StatedSums(self.request.head.fields)
+        let sums = try StatedSums(self.request.head.headers)
         let (parts, revision) = try await self.parts(of: folder)
         guard let chunks = folder.plan.file(of: parts.map(\.chunk), size: self.statedSize) else {
             throw .malformed("Some chunks of the file are missing")
@@ -49,7 +49,7 @@ extension UploadFolders {
             precondition: precondition)
         // The time for the answer may be over by now.
         let deadline = self.request.exchange.loop.now + DAVRequest.commitTimeout
-        let place = try await solving { () throws(DriveFault) in
+        let place = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.change(put, deadline: deadline)
         }
         await FileOperations.respond(
@@ -62,11 +62,11 @@ extension UploadFolders {
     ) async throws(DAVProblem) {
         let source = try await self.body(of: parts, in: folder)
         let body = DigestedBody(source, expected: sha1)
-        do throws(BodyFault) {
+        do throws(BodyError) {
             while try await !body.next(upTo: Self.readBytes).isEmpty {}
         } catch {
             if let problem = body.problem { throw problem }
-            throw DAVProblem(source.fault.map { Refusal(of: $0) } ?? Refusal(of: error))
+            throw DAVProblem(source.error.map { Refusal(of: $0) } ?? Refusal(of: error))
         }
     }
 
@@ -75,7 +75,7 @@ extension UploadFolders {
     private func body(
         of parts: PartTable, in folder: Folder
     ) async throws(DAVProblem) -> ObjectBody {
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.ask(
                 UploadQuery(UploadName(bucket: self.drive, id: folder.id)),
                 deadline: self.request.deadline)
@@ -85,9 +85,9 @@ extension UploadFolders {
         let head = ObjectHead(
             version: sealedFor, manifest: folder.id.manifest, isInline: false,
             sealedFor: sealedFor, size: parts.sizeBytes, modified: upload.opened,
-            entityTag: try self.entityTag("0"), sha256: nil, checksums: [],
+            etag: try self.etag("0"), sha256: nil, checksums: [],
             attributes: ObjectAttributes())
-        let reader = try await solving { () throws(AccessFault) in
+        let reader = try await mappingErrors { () throws(AccessError) in
             try await self.request.drives.bytes.read(
                 FoundObject(head, .parts(parts)), in: self.drive, on: self.request.exchange.loop,
                 deadline: self.request.deadline)
@@ -102,7 +102,7 @@ extension UploadFolders {
     ) async throws(DAVProblem) {
         var copy = FileOperations.upload(to: target, self.request)
         copy.stated.sizeBytes = parts.sizeBytes
-        copy.details.modifiedNanoseconds = try FileOperations.modified(self.request.head.fields)
+        copy.details.modifiedNanoseconds = try FileOperations.modified(self.request.head.headers)
         copy.precondition = precondition
         let body = try await self.body(of: parts, in: folder)
         let checked = DigestedBody(body, expected: sums.sha1) {
@@ -111,7 +111,7 @@ extension UploadFolders {
         let place: LocatedItem
         do throws(DAVProblem) {
             place = try await FileOperations.store(checked, copy, self.request)
-        } catch { throw body.fault.map { DAVProblem(Refusal(of: $0)) } ?? error }
+        } catch { throw body.error.map { DAVProblem(Refusal(of: $0)) } ?? error }
         await FileOperations.respond(
             place, in: target.drive, isNew: target.place == nil, self.request)
         do throws(DAVProblem) { try await self.abort(folder) } catch {
@@ -123,23 +123,23 @@ extension UploadFolders {
         of parts: [ListedPart], _ table: PartTable, sha1: [UInt8]?, at target: DAVTarget
     ) throws(DAVProblem) -> NewFile {
         var tags = MD5Digest()
-        for part in parts { tags.update(Hex.decode(part.entityTag.text) ?? []) }
+        for part in parts { tags.update(Hex.decode(part.etag.text) ?? []) }
         var details = FileDetails()
-        details.modifiedNanoseconds = try FileOperations.modified(self.request.head.fields)
+        details.modifiedNanoseconds = try FileOperations.modified(self.request.head.headers)
         let checksums = [
             ObjectChecksum.crc32(ofParts: parts),
             sha1.map { ObjectChecksum(algorithm: .sha1, value: $0) },
         ]
         return NewFile(
             size: table.sizeBytes,
-            entityTag: try self.entityTag("\(Hex.encode(tags.finish()))-\(parts.count)"),
+            etag: try self.etag("\(Hex.encode(tags.finish()))-\(parts.count)"),
             checksums: checksums.compactMap(\.self),
             attributes: FileOperations.upload(to: target, self.request).attributes,
             details: details)
     }
 
-    private func entityTag(_ text: String) throws(DAVProblem) -> EntityTag {
-        guard let tag = EntityTag(text) else {
+    private func etag(_ text: String) throws(DAVProblem) -> ObjectETag {
+        guard let tag = ObjectETag(text) else {
             throw DAVProblem(Refusal(.internalError, cause: "\(text) is no entity tag"))
         }
         return tag

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,7 +8,7 @@ import ObjectAccess
 import Primitives
 
 /// Files that sync clients send in chunks: into a folder that exists only for this, from where the whole file is moved to
-/// its place. Each folder is an upload in parts of the person's drive, and each chunk one of its parts.
+/// its place. Each folder is an upload in parts of the user's drive, and each chunk one of its parts.
 struct UploadFolders {
     private static let prefix = ".dav-uploads/"
     /// The name of the file that the chunks are together.
@@ -28,7 +28,7 @@ struct UploadFolders {
     init(_ request: DAVRequest, _ path: DAVPath) {
         self.request = request
         self.path = path
-        self.drive = request.person.drive
+        self.drive = request.user.drive
     }
 
     func respond(_ folder: String?, _ chunk: String?) async throws(DAVProblem) {
@@ -55,7 +55,7 @@ struct UploadFolders {
 
     private func known(_ name: String) async throws(DAVProblem) -> Folder? {
         let prefix = Array("\(Self.prefix)\(name)/".utf8)
-        let page = try await solving { () throws(AccessFault) in
+        let page = try await mappingErrors { () throws(AccessError) in
             try await self.request.drives.bytes.listUploads(
                 ListUploads(bucket: self.drive, prefix: prefix, limit: 1),
                 deadline: self.request.deadline)
@@ -74,17 +74,17 @@ struct UploadFolders {
 
     /// Of the whole file, if the client says it.
     var statedSize: UInt64? {
-        self.request.head.fields.stated("oc-total-length").flatMap { UInt64($0) }
+        self.request.head.headers.stated("oc-total-length").flatMap { UInt64($0) }
     }
 
     private func open(_ name: String) async throws(DAVProblem) {
         guard try await self.known(name) == nil else { throw DAVProblem(DriveRefusal.nameTaken) }
         let plan = ChunkPlan(
-            for: self.statedSize ?? ClientHabits(self.request.head).assumedFileBytes)
+            for: self.statedSize ?? ClientQuirks(self.request.head).assumedFileBytes)
         guard let key = ObjectKey("\(Self.prefix)\(name)/\(plan.unit)") else {
             throw .malformed("The name of the upload is too long")
         }
-        _ = try await solving { () throws(AccessFault) in
+        _ = try await mappingErrors { () throws(AccessError) in
             try await self.request.drives.bytes.openUpload(
                 of: key, in: self.drive, attributes: ObjectAttributes(),
                 deadline: self.request.deadline)
@@ -115,7 +115,7 @@ struct UploadFolders {
     }
 
     func abort(_ folder: Folder) async throws(DAVProblem) {
-        try await solving { () throws(AccessFault) in
+        try await mappingErrors { () throws(AccessError) in
             try await self.request.drives.bytes.abortUpload(
                 folder.id, of: folder.key, in: self.drive, deadline: self.request.deadline)
         }
@@ -124,12 +124,12 @@ struct UploadFolders {
     // MARK: Chunks
 
     private func store(_ name: String, in folder: Folder) async throws(DAVProblem) {
-        let sums = try StatedSums(self.request.head.fields)
+        let sums = try StatedSums(self.request.head.headers)
         let body = DigestedBody(ExchangeBody(self.request.exchange), expected: sums.sha1)
         let stated = StatedBody(sizeBytes: self.request.head.contentLength, md5: sums.md5)
         let part = try await self.put(body, stated, as: name, in: folder)
         await self.request.respond(
-            .created, extend: { $0.addChecked("ETag", "\"\(part.entityTag.text)\"") })
+            .created, extend: { $0.addChecked("ETag", "\"\(part.etag.text)\"") })
     }
 
     /// Clients delete chunks that don't fit their plan after an interruption. An empty part is none.
@@ -147,7 +147,7 @@ struct UploadFolders {
                 "Name a chunk by its number, its offset or its range. Chunks of this upload need at least "
                     + "\(folder.plan.unit) bytes, and the file can have 10,000 times as many")
         }
-        do throws(AccessFault) {
+        do throws(AccessError) {
             return try await self.request.drives.bytes.putPart(
                 number, of: folder.id, of: folder.key, in: self.drive, body, stated: stated,
                 on: self.request.exchange.loop, deadline: self.request.deadline)
@@ -159,7 +159,7 @@ struct UploadFolders {
     ) async throws(DAVProblem) -> (parts: [ListedPart], revision: UInt64) {
         var parts: [ListedPart] = []
         while true {
-            let page = try await solving { () throws(AccessFault) in
+            let page = try await mappingErrors { () throws(AccessError) in
                 try await self.request.drives.bytes.listParts(
                     of: folder.id, in: self.drive, after: parts.last?.number,
                     deadline: self.request.deadline)

@@ -9,11 +9,11 @@ import Primitives
 extension DAVRequest {
     /// Nil unless a sync client for desktops asks.
     func device(in drive: BucketName) -> SeenItems.Device? {
-        guard ClientHabits(self.head).isDesktopSync else { return nil }
+        guard ClientQuirks(self.head).isDesktopSync else { return nil }
         // A password opens a new session every hour. Several machines may have the same password or token.
         let session = self.signedIn.session
-        let hasPassword = session.label == DAVDoor.sessionLabel(self.head)
-        let client = hasPassword ? "\(self.person) \(session.label)" : session.token.description
+        let hasPassword = session.label == WebDAVAPI.sessionLabel(self.head)
+        let client = hasPassword ? "\(self.user) \(session.label)" : session.token.description
         return SeenItems.Device(
             named: "\(self.exchange.request.remoteAddress.host) \(client)".utf8, in: drive)
     }
@@ -21,7 +21,7 @@ extension DAVRequest {
     /// Notes that the client has an item as it is now.
     func noteCopy(of place: LocatedItem, in drive: BucketName) {
         guard let device = self.device(in: drive) else { return }
-        self.seen.noteCopy(of: SeenItems.State(place.item), at: place.lineage, on: device)
+        self.seen.noteCopy(of: SeenItems.State(place.item), at: place.ancestors, on: device)
     }
 
     /// Makes a sync client list the folders above a refused change again in its next run.
@@ -31,7 +31,7 @@ extension DAVRequest {
     func noteRefusal(_ problem: DAVProblem, at path: DAVPath) async throws(DAVProblem) {
         let isMove = self.head.method == Method("MOVE")
         guard isMove || [.put, .delete, Method("MKCOL")].contains(self.head.method),
-            problem.status.rawValue < 500, ClientHabits(self.head).isDesktopSync
+            problem.status.rawValue < 500, ClientQuirks(self.head).isDesktopSync
         else { return }
         var request = self
         request.deadline = self.stepDeadline
@@ -45,7 +45,7 @@ extension DAVRequest {
         for count in item.names.indices.reversed() {
             let above = ItemPath(from: item.start, Array(item.names.prefix(count)))
             if let folder = try await self.find(above, in: drive) {
-                return self.seen.noteRefusal(below: folder.place.lineage, on: device)
+                return self.seen.noteRefusal(below: folder.place.ancestors, on: device)
             }
         }
     }
@@ -55,8 +55,8 @@ extension DAVRequest {
     func makeRoomForFile(at target: DAVTarget) async throws(DAVProblem) -> DAVTarget {
         guard let place = target.place, place.item.isFolder, !target.path.names.isEmpty,
             let device = self.device(in: target.drive),
-            self.seen.isListed(place.lineage, by: device),
-            ClientHabits(self.head).means(place, by: target.path),
+            self.seen.isListed(place.ancestors, by: device),
+            ClientQuirks(self.head).means(place, by: target.path),
             let name = ItemName(
                 "\(place.item.name.description.prefix(bytes: 200)) (conflicted copy \(place.item.number))"
             )
@@ -74,14 +74,14 @@ extension DAVRequest {
     /// The client writes these tags to its journal before it fetches the new files, even if the move is refused. After a failure
     /// it would never fetch them. A client lists only folders that have changed, so most moves need nothing.
     ///
-    /// - Parameter lineage: ends with the folder.
+    /// - Parameter ancestors: ends with the folder.
     /// - Returns: whether the folder has a new tag.
     @discardableResult
     func renewListedTags(
-        from folder: Item, at lineage: [ItemNumber], in drive: BucketName
+        from folder: Item, at ancestors: [ItemNumber], in drive: BucketName
     ) async throws(DAVProblem) -> Bool {
         guard folder.isFolder, let device = self.device(in: drive),
-            self.seen.isListed(lineage, by: device)
+            self.seen.isListed(ancestors, by: device)
         else { return false }
         var isRenewed = false
         var after: [UInt8]?
@@ -89,7 +89,7 @@ extension DAVRequest {
             let page = try await self.children(of: folder.number, in: drive, after: after)
             for child in page.children
             where try await self.renewListedTags(
-                from: child, at: lineage + [child.number], in: drive)
+                from: child, at: ancestors + [child.number], in: drive)
             {
                 isRenewed = true
             }
@@ -104,7 +104,7 @@ extension DAVRequest {
         let command = SetProperties(
             folder.properties, of: ItemPath(from: folder.number), in: drive, by: self.subject,
             precondition: .change(folder.change))
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let renewed = try await self.drives.change(command, deadline: self.stepDeadline)
             self.noteCopy(of: renewed, in: drive)
         } catch {
@@ -118,7 +118,7 @@ extension DAVRequest {
     ) async throws(DAVProblem) -> FolderPage {
         let query = ChildrenQuery(
             of: ItemPath(from: folder), in: drive, for: self.subject, after: after)
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             try await self.drives.ask(query, deadline: self.stepDeadline)
         }
     }
@@ -132,7 +132,7 @@ extension FolderPage {
     var next: [UInt8]? { self.hasMore ? self.children.last?.name.key : nil }
 }
 
-extension DriveFault {
+extension DriveError {
     /// Whether somebody else has changed or deleted the item first.
     var isOvertaken: Bool { self == .refused(.changed) || self == .refused(.noSuchItem) }
 }

@@ -102,8 +102,8 @@ package final class SeenItems: Sendable {
         }
 
         /// The last listing of the topmost folder that has one.
-        func run(of device: Device, in lineage: [ItemNumber]) -> Listing? {
-            lineage.lazy.compactMap { self[Key(device: device, item: $0)] }.first
+        func run(of device: Device, in ancestors: [ItemNumber]) -> Listing? {
+            ancestors.lazy.compactMap { self[Key(device: device, item: $0)] }.first
         }
 
         func listing(of key: Key, in run: Listing) -> Listing? {
@@ -130,10 +130,10 @@ package final class SeenItems: Sendable {
 
     /// Whether a client has listed a folder in its present run.
     ///
-    /// - Parameter lineage: the folders above it from the top down, and the folder.
-    package func isListed(_ lineage: [ItemNumber], by device: Device) -> Bool {
+    /// - Parameter ancestors: the folders above it from the top down, and the folder.
+    package func isListed(_ ancestors: [ItemNumber], by device: Device) -> Bool {
         self.tables.withLock { tables in
-            guard let run = tables.listings.run(of: device, in: lineage), let folder = lineage.last
+            guard let run = tables.listings.run(of: device, in: ancestors), let folder = ancestors.last
             else {
                 return false
             }
@@ -143,11 +143,11 @@ package final class SeenItems: Sendable {
 
     /// Notes that a client has fetched, sent or moved an item. It has finished its listings by then.
     ///
-    /// - Parameter lineage: the folders above the item from the top down, and the item.
-    package func noteCopy(of item: State, at lineage: [ItemNumber], on device: Device) {
+    /// - Parameter ancestors: the folders above the item from the top down, and the item.
+    package func noteCopy(of item: State, at ancestors: [ItemNumber], on device: Device) {
         self.tables.withLock { tables in
-            let run = tables.listings.run(of: device, in: lineage)
-            for number in lineage {
+            let run = tables.listings.run(of: device, in: ancestors)
+            for number in ancestors {
                 let key = Key(device: device, item: number)
                 var copy = tables.copies.peek(key) ?? Copy()
                 if number == item.number { copy.revision = max(copy.revision, item.revision) }
@@ -185,12 +185,12 @@ package final class SeenItems: Sendable {
 
     /// What a device has seen of the item that it deletes. Nil if this edge has listed no folder above it for the device.
     ///
-    /// - Parameter lineage: the folders above the item from the top down, and the item.
-    package func verdict(on item: State, at lineage: [ItemNumber], for device: Device) -> Verdict? {
+    /// - Parameter ancestors: the folders above the item from the top down, and the item.
+    package func verdict(on item: State, at ancestors: [ItemNumber], for device: Device) -> Verdict? {
         let evidence = self.tables.withLock { (tables) -> Evidence? in
-            guard let run = tables.listings.run(of: device, in: lineage) else { return nil }
+            guard let run = tables.listings.run(of: device, in: ancestors) else { return nil }
             // Later listings of folders further up prove nothing: the item may have moved below them since.
-            let changes = lineage.suffix(2).compactMap {
+            let changes = ancestors.suffix(2).compactMap {
                 tables.listings[Key(device: device, item: $0)]?.folder.change
             }
             return Evidence(

@@ -7,7 +7,7 @@ import Primitives
 
 /// A deletion by a sync client. It takes only what the device has seen.
 ///
-/// The person has deleted the copy on their device. Files that others have written since then stay, with the folders above
+/// The user has deleted the copy on their device. Files that others have written since then stay, with the folders above
 /// them, as if they had come just after the deletion. The client fetches them in its next run.
 struct SyncDeletion {
     /// An item that the device has seen with everything below it.
@@ -40,7 +40,7 @@ struct SyncDeletion {
     func run() async throws(DAVProblem) {
         let item = self.place.item
         let verdict = self.request.seen.verdict(
-            on: SeenItems.State(item), at: self.place.lineage, for: self.device)
+            on: SeenItems.State(item), at: self.place.ancestors, for: self.device)
         switch verdict {
         case nil:
             throw DAVProblem(
@@ -50,7 +50,7 @@ struct SyncDeletion {
         case .seen: break
         case .folderSeen(let evidence):
             var parts: [Part] = []
-            guard try await self.collect(&parts, in: self.target.lineage, from: evidence) else {
+            guard try await self.collect(&parts, in: self.target.ancestors, from: evidence) else {
                 return try await self.delete(parts)
             }
         }
@@ -59,15 +59,15 @@ struct SyncDeletion {
 
     /// Adds the items below a folder that the device has seen. Returns whether it has seen all of them.
     ///
-    /// - Parameter lineage: ends with the folder.
+    /// - Parameter ancestors: ends with the folder.
     private func collect(
-        _ parts: inout [Part], in lineage: [ItemNumber], from evidence: SeenItems.Evidence
+        _ parts: inout [Part], in ancestors: [ItemNumber], from evidence: SeenItems.Evidence
     ) async throws(DAVProblem) -> Bool {
         var isAllSeen = true
         var after: [UInt8]?
         repeat {
             let page = try await self.request.children(
-                of: lineage[lineage.count - 1], in: self.target.drive, after: after)
+                of: ancestors[ancestors.count - 1], in: self.target.drive, after: after)
             for child in page.children {
                 switch self.request.seen.verdict(on: SeenItems.State(child), from: evidence) {
                 case .unseen:
@@ -77,14 +77,14 @@ struct SyncDeletion {
                 case .folderSeen(let evidence):
                     var inner: [Part] = []
                     guard
-                        try await self.collect(&inner, in: lineage + [child.number], from: evidence)
+                        try await self.collect(&inner, in: ancestors + [child.number], from: evidence)
                     else {
                         parts += inner
                         isAllSeen = false
                         continue
                     }
                 }
-                parts.append(Part(number: child.number, change: child.change, folders: lineage))
+                parts.append(Part(number: child.number, change: child.change, folders: ancestors))
             }
             after = page.next
         } while after != nil
@@ -101,13 +101,13 @@ struct SyncDeletion {
             let (drives, locks, deadline) = (
                 self.request.drives, self.request.locks, self.request.stepDeadline
             )
-            let faults = await withTaskGroup(of: DriveFault?.self) { group in
+            let faults = await withTaskGroup(of: DriveError?.self) { group in
                 for part in parts[start...].prefix(Self.together) {
                     let command = DeleteItem(
                         ItemPath(from: part.number), in: self.target.drive,
                         by: self.request.subject, precondition: .change(part.change))
                     group.addTask {
-                        do throws(DriveFault) {
+                        do throws(DriveError) {
                             _ = try await drives.change(command, deadline: deadline)
                             locks.remove(below: part.folders + [part.number], in: command.drive)
                             return nil
@@ -118,7 +118,7 @@ struct SyncDeletion {
                 }
                 return await group.reduce(into: []) { $0.append($1) }
             }
-            if let fault = faults.compactMap(\.self).first { throw DAVProblem(fault) }
+            if let failure = faults.compactMap(\.self).first { throw DAVProblem(failure) }
         }
     }
 }

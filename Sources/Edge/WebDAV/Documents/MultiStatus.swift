@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Gateway
 import HTTPSyntax
 
@@ -96,11 +96,11 @@ extension DAVRequest {
             return bytes
         }
         var first: [UInt8]? = try await piece(after: MultiStatus.header)
-        var fields = self.exchange.makeFields()
-        fields.addChecked("Content-Type", MultiStatus.contentType)
-        if isAtEnd { return await self.exchange.respond(.multiStatus, fields, body: first ?? []) }
+        var headers = self.exchange.makeHeaders()
+        headers.addChecked("Content-Type", MultiStatus.contentType)
+        if isAtEnd { return await self.exchange.respond(.multiStatus, headers, body: first ?? []) }
         do throws(Refusal) {
-            try await self.exchange.stream(.multiStatus, fields, lengthBytes: nil) {
+            try await self.exchange.stream(.multiStatus, headers, lengthBytes: nil) {
                 () async throws(Refusal) -> ArraySlice<UInt8>? in
                 if let bytes = first.take() { return bytes[...] }
                 if isAtEnd { return nil }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import Primitives
 
 /// The properties that clients have made (RFC 4918 §4). Those of a file are kept with its bytes, as metadata of the object,
@@ -11,7 +11,7 @@ struct DeadProperties: Equatable {
 
     init(of item: Item?) {
         guard let item, let text = Self.text(of: item) else { return }
-        do throws(XMLElement.Fault) {
+        do throws(XMLElement.Failure) {
             self.all = try XMLElement.read(text).children
         } catch {
             // Somebody has written the metadata by S3. The file has no properties then.
@@ -42,20 +42,20 @@ struct DeadProperties: Equatable {
     }
 
     /// The metadata of the object; none without properties.
-    var fields: [ObjectField] {
-        self.all.isEmpty ? [] : [ObjectField(name: Self.field, value: Base64.encode(self.bytes))]
+    var headers: [ObjectHeader] {
+        self.all.isEmpty ? [] : [ObjectHeader(name: Self.field, value: Base64.encode(self.bytes))]
     }
 
     /// The metadata with these properties instead of earlier ones.
-    func fields(beside metadata: [ObjectField]) -> [ObjectField] {
-        metadata.filter { $0.name != Self.field } + self.fields
+    func headers(beside metadata: [ObjectHeader]) -> [ObjectHeader] {
+        metadata.filter { $0.name != Self.field } + self.headers
     }
 
     func fits(_ item: Item) -> Bool {
         guard let file = item.file else {
             return self.bytes.count <= CatalogLimits.folderPropertyBytes
         }
-        let fields = self.fields(beside: file.head.attributes.metadata)
-        return ObjectField.sizeBytes(of: fields) <= CatalogLimits.userMetadataBytes
+        let headers = self.headers(beside: file.head.attributes.metadata)
+        return ObjectHeader.sizeBytes(of: headers) <= CatalogLimits.userMetadataBytes
     }
 }

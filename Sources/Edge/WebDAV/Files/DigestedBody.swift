@@ -28,19 +28,19 @@ final class DigestedBody: BodySource {
             + (self.result.map { [ObjectChecksum(algorithm: .sha1, value: $0)] } ?? [])
     }
 
-    func next(upTo limit: Int) async throws(BodyFault) -> [UInt8] {
+    func next(upTo limit: Int) async throws(BodyError) -> [UInt8] {
         let bytes = try await self.source.next(upTo: limit)
         try await self.take(bytes[...])
         return bytes
     }
 
-    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyFault) -> Int {
+    func read(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int {
         let count = try await self.source.read(into: &bytes, at: part)
         try await self.take(bytes[part.lowerBound..<(part.lowerBound + count)])
         return count
     }
 
-    private func take(_ bytes: ArraySlice<UInt8>) async throws(BodyFault) {
+    private func take(_ bytes: ArraySlice<UInt8>) async throws(BodyError) {
         guard bytes.isEmpty else { return self.digest.update(bytes) }
         guard self.result == nil else { return }
         let result = self.digest.finish()

@@ -1,11 +1,11 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
 import Primitives
 
-/// The folder of all drives: the person's own, those of their teams, and what others share with them.
+/// The folder of all drives: the user's own, those of their teams, and what others share with them.
 enum DriveList {
     static func respond(
         _ request: DAVRequest, _ wanted: PropertyOperations.Wanted, _ depth: DAVRequest.Depth
@@ -38,16 +38,16 @@ enum DriveList {
     private struct Listed {
         let item: DriveItem
         let name: String
-        /// Nil for drives of the person and their teams.
+        /// Nil for drives of the user and their teams.
         var share: Share?
     }
 
     private static func items(_ request: DAVRequest) async throws(DAVProblem) -> [Listed] {
         let subject = request.subject
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             var items = [
                 Listed(
-                    item: DriveItem(.root, in: subject.person.drive), name: subject.person.text)
+                    item: DriveItem(.root, in: subject.user.drive), name: subject.user.text)
             ]
             for drive in try await request.drives.teamDrives(
                 of: subject, deadline: request.deadline)

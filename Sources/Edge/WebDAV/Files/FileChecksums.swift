@@ -12,7 +12,7 @@ struct FileChecksums {
             self.all.append("SHA1:\(Hex.encode(sum.value))")
         }
         // The entity tag of a file that came in parts is no MD5 of it.
-        if head.entityTag.text.utf8.count == 32 { self.all.append("MD5:\(head.entityTag.text)") }
+        if head.etag.text.utf8.count == 32 { self.all.append("MD5:\(head.etag.text)") }
     }
 
     var preferred: String? { self.all.first }
@@ -27,14 +27,14 @@ struct StatedSums {
     static let mismatch = DAVProblem.malformed(
         "The computed checksum does not match the one received from the client.")
 
-    init(_ fields: Fields) throws(DAVProblem) {
-        if let text = fields.stated("content-md5") {
+    init(_ headers: Headers) throws(DAVProblem) {
+        if let text = headers.stated("content-md5") {
             guard let digest = Base64.decode(text), digest.count == 16 else {
                 throw .malformed("Content-MD5 is no MD5")
             }
             self.md5 = digest
         }
-        for sum in (fields.stated("oc-checksum") ?? "").split(separator: " ") {
+        for sum in (headers.stated("oc-checksum") ?? "").split(separator: " ") {
             let words = sum.split(separator: ":")
             guard words.count == 2 else { throw .malformed("OC-Checksum must be SHA1:...") }
             let digest = Hex.decode(String(words[1]))

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -13,23 +13,23 @@ enum FileOperations {
         guard case .item(let drive, let item) = path.place,
             let found = try await request.find(item, in: drive, withBytes: true)
         else { throw .notFound }
-        let habits = ClientHabits(request.head)
-        guard habits.means(found.place, by: item) else { throw .notFound }
+        let quirks = ClientQuirks(request.head)
+        guard quirks.means(found.place, by: item) else { throw .notFound }
         guard let file = found.item.file else {
             // Phones ask in this way whether a folder exists, and take any failure for none.
             guard request.head.method == .head else {
                 throw DAVProblem(.methodNotAllowed, "This is a folder. PROPFIND lists it")
             }
             return await request.respond(
-                .ok, extend: { fields in ETag(found.item.davTag).map { fields.add(etag: $0) } })
+                .ok, extend: { headers in ETag(found.item.davTag).map { headers.add(etag: $0) } })
         }
         if let sum = FileChecksums(file.head).preferred {
-            request.exchange.extendFields { $0.addChecked("OC-Checksum", sum) }
+            request.exchange.extendHeaders { $0.addChecked("OC-Checksum", sum) }
         }
-        try await solving { () throws(Refusal) in
+        try await mappingErrors { () throws(Refusal) in
             try await FileResponse.serve(
                 found, in: drive, for: request.subject, of: request.drives, to: request.exchange,
-                modified: habits.time(found.item.modified), tag: found.item.davTag)
+                modified: quirks.time(found.item.modified), tag: found.item.davTag)
         }
         if request.head.method == .get, request.exchange.cause == nil {
             request.noteCopy(of: found.place, in: drive)
@@ -44,21 +44,21 @@ enum FileOperations {
         guard target.item?.isFolder != true else {
             throw DAVProblem(.methodNotAllowed, "A folder has this name already")
         }
-        guard !request.head.fields.contains("content-range") else {
+        guard !request.head.headers.contains("content-range") else {
             // RFC 9110 §14.5: the client means a part, and must not replace the whole by it.
             throw .malformed("Files can only be written as a whole")
         }
         // In this form a file comes in parts, each by a PUT to another name. Clients have folders for that since 2017.
-        guard !request.head.fields.contains("oc-chunked") else {
+        guard !request.head.headers.contains("oc-chunked") else {
             throw DAVProblem(
                 .notImplemented, "The client is too old to send large files. Use a newer one")
         }
         try await request.check(target, .item)
         var upload = self.upload(to: target, request)
         try self.describe(&upload, by: request.head)
-        let sums = try StatedSums(request.head.fields)
+        let sums = try StatedSums(request.head.headers)
         upload.precondition = try request.precondition(forBytesAt: target, sums)
-        upload.makesFolders = request.head.fields.text("x-nc-webdav-auto-mkcol") == "1"
+        upload.makesFolders = request.head.headers.text("x-nc-webdav-auto-mkcol") == "1"
         upload.stated.md5 = sums.md5
         let body = DigestedBody(ExchangeBody(request.exchange), expected: sums.sha1) {
             () throws(DAVProblem) in try await request.checkLocksAgain(target)
@@ -66,7 +66,7 @@ enum FileOperations {
         let stored = try await self.store(body, upload, request)
         if stored.role == .uploader {
             let folder = DriveItem(target.path.start, in: target.drive)
-            request.sentFiles.add(stored, in: folder, of: request.person)
+            request.sentFiles.add(stored, in: folder, of: request.user)
         }
         await self.respond(stored, in: target.drive, isNew: target.place == nil, request)
     }
@@ -75,7 +75,7 @@ enum FileOperations {
         var upload = DriveAccess.Upload(
             to: target.path, in: target.drive, by: request.subject)
         // New bytes don't change the properties of a file.
-        upload.attributes.metadata = DeadProperties(of: target.item).fields
+        upload.attributes.metadata = DeadProperties(of: target.item).headers
         return upload
     }
 
@@ -83,25 +83,25 @@ enum FileOperations {
     private static func describe(
         _ upload: inout DriveAccess.Upload, by head: RequestHead
     ) throws(DAVProblem) {
-        if let type = head.fields.stated("content-type"), type != "application/octet-stream",
+        if let type = head.headers.stated("content-type"), type != "application/octet-stream",
             type.utf8.count <= CatalogLimits.contentTypeBytes
         {
             upload.attributes.contentType = type
         }
         upload.stated.sizeBytes = head.contentLength
         // Finder sends its files without a length, and says it here.
-        if head.isChunked, let text = head.fields.stated("x-expected-entity-length") {
+        if head.isChunked, let text = head.headers.stated("x-expected-entity-length") {
             guard let size = UInt64(text) else {
                 throw .malformed("X-Expected-Entity-Length must be a number")
             }
             upload.stated.sizeBytes = size
         }
-        upload.details.modifiedNanoseconds = try self.modified(head.fields)
+        upload.details.modifiedNanoseconds = try self.modified(head.headers)
     }
 
     /// `X-OC-Mtime`: when the file was last modified on its device, in seconds since 1970.
-    static func modified(_ fields: Fields) throws(DAVProblem) -> Int64? {
-        try self.modified(fields.stated("x-oc-mtime"))
+    static func modified(_ headers: Headers) throws(DAVProblem) -> Int64? {
+        try self.modified(headers.stated("x-oc-mtime"))
     }
 
     static func modified(_ seconds: String?) throws(DAVProblem) -> Int64? {
@@ -121,7 +121,7 @@ enum FileOperations {
     static func store(
         _ body: DigestedBody, _ upload: DriveAccess.Upload, _ request: DAVRequest
     ) async throws(DAVProblem) -> LocatedItem {
-        do throws(DriveFault) {
+        do throws(DriveError) {
             return try await request.drives.store(
                 body, upload, on: request.exchange.loop, deadline: request.deadline)
         } catch {
@@ -136,16 +136,16 @@ enum FileOperations {
         _ place: LocatedItem, in drive: BucketName, isNew: Bool, _ request: DAVRequest
     ) async {
         request.noteCopy(of: place, in: drive)
-        let hasTime = request.head.fields.contains("x-oc-mtime")
+        let hasTime = request.head.headers.contains("x-oc-mtime")
         await request.respond(
             isNew ? .created : .noContent,
-            extend: { fields in
+            extend: { headers in
                 if let tag = ETag(place.item.davTag) {
-                    fields.add(etag: tag)
-                    fields.addChecked("OC-ETag", tag.description)
+                    headers.add(etag: tag)
+                    headers.addChecked("OC-ETag", tag.description)
                 }
-                fields.addChecked("OC-FileId", request.syncID(of: place.item, in: drive).text)
-                if hasTime { fields.addChecked("X-OC-MTime", "accepted") }
+                headers.addChecked("OC-FileId", request.syncID(of: place.item, in: drive).text)
+                if hasTime { headers.addChecked("X-OC-MTime", "accepted") }
             })
     }
 
@@ -162,7 +162,7 @@ enum FileOperations {
             // Clients go on as if a folder that has the name already were the one that they meant. Another request may
             // just have made it.
             let present = target.place == nil ? try await request.target(path) : target
-            try ClientHabits(request.head).checkTwin(at: present)
+            try ClientQuirks(request.head).checkTwin(at: present)
             throw error
         }
         await self.respond(place, in: target.drive, isNew: true, request)
@@ -180,7 +180,7 @@ enum FileOperations {
 
     static func delete(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         do throws(DAVProblem) { try await self.findAndDelete(request, path) } catch {
-            throw error.status == .notFound && ClientHabits(request.head).isDesktopSync
+            throw error.status == .notFound && ClientQuirks(request.head).isDesktopSync
                 ? .moved : error
         }
     }
@@ -190,7 +190,7 @@ enum FileOperations {
     ) async throws(DAVProblem) {
         let target = try await request.target(path, withFolder: false)
         guard let place = target.place,
-            ClientHabits(request.head).mayDelete(place, by: target.path)
+            ClientQuirks(request.head).mayDelete(place, by: target.path)
         else { throw .notFound }
         try await request.check(target, .membership)
         if let mount = path.mount, path.isMount {
@@ -210,6 +210,6 @@ enum FileOperations {
         _ = try await request.change(
             DeleteItem(
                 target.path, in: target.drive, by: request.subject, precondition: precondition))
-        request.locks.remove(below: target.lineage, in: target.drive)
+        request.locks.remove(below: target.ancestors, in: target.drive)
     }
 }

@@ -27,7 +27,7 @@ struct Listing {
     /// What clients show instead of the name of the item.
     var displayName: String?
 
-    private let habits: ClientHabits
+    private let quirks: ClientQuirks
     private let device: SeenItems.Device?
     /// Whether the item is described in the listing of another folder, as a mount is.
     private var isEntry = false
@@ -47,7 +47,7 @@ struct Listing {
         self.wanted = wanted
         self.hasChildren = hasChildren
         self.request = request
-        self.habits = ClientHabits(request.head)
+        self.quirks = ClientQuirks(request.head)
         self.device = request.device(in: drive)
     }
 
@@ -93,7 +93,7 @@ struct Listing {
                 below: self.folder, since: change, in: self.drive, for: self.request.subject,
                 start: start)
             let request = self.request
-            let changes = try await solving { () throws(DriveFault) in
+            let changes = try await mappingErrors { () throws(DriveError) in
                 try await request.drives.ask(query, deadline: request.deadline)
             }
             guard changes.isComplete, missed.count <= Self.pageItems,
@@ -151,24 +151,24 @@ struct Listing {
         let place: LocatedItem
         var children: [Item] = []
         var hasMore = false
-        /// What the person may do with a child.
+        /// What the user may do with a child.
         let role: (Item) -> DriveRole
     }
 
     private func page() async throws(DAVProblem) -> Page {
         guard self.hasChildren else {
             guard let found = try await self.request.find(self.folder, in: self.drive),
-                self.habits.means(found.place, by: self.folder)
+                self.quirks.means(found.place, by: self.folder)
             else { throw .notFound }
             return Page(place: found.place) { _ in found.role }
         }
         let query = ChildrenQuery(
             of: self.folder, in: self.drive, for: self.request.subject, after: self.after,
             limit: Self.pageItems)
-        let page = try await solving { () throws(DriveFault) in
+        let page = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.ask(query, deadline: self.request.exchange.deadline)
         }
-        guard page.folder.isPresent, self.habits.means(page.folder, by: self.folder) else {
+        guard page.folder.isPresent, self.quirks.means(page.folder, by: self.folder) else {
             throw .notFound
         }
         return Page(place: page.folder, children: page.children, hasMore: page.hasMore) {
@@ -181,12 +181,12 @@ struct Listing {
         _ answer: inout MultiStatus
     ) {
         let isSelf = item.number == place.item.number
-        let lineage = isSelf ? place.lineage : place.lineage + [item.number]
+        let ancestors = isSelf ? place.ancestors : place.ancestors + [item.number]
         let nameCount = self.folder.names.count + (isSelf ? 0 : 1)
         let locks = self.request.locks.with { (table, now) -> [ActiveLock] in
             guard !table.isEmpty else { return [] }
-            return table.locks(on: lineage, in: self.drive, at: now).prefix(Self.maxLocks).map {
-                ActiveLock($0, seenAt: href, nameCount: nameCount, lineage: lineage, now: now)
+            return table.locks(on: ancestors, in: self.drive, at: now).prefix(Self.maxLocks).map {
+                ActiveLock($0, seenAt: href, nameCount: nameCount, ancestors: ancestors, now: now)
             }
         }
         var view = ItemView(
@@ -199,7 +199,7 @@ struct Listing {
         } else if item.isFolder, let device {
             view.tag = self.request.seen.tag(item.davTag, of: item.number, for: device)
         }
-        view.modified = self.habits.time(item.modified)
+        view.modified = self.quirks.time(item.modified)
         PropertyOperations.describe(view, at: href, self.wanted, in: &answer)
     }
 }

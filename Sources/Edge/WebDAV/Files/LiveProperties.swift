@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -12,7 +12,7 @@ struct ItemView {
     let id: SyncID
     let owner: OwnerID
     let role: DriveRole
-    /// What the item is in, if that is no drive of the person.
+    /// What the item is in, if that is no drive of the user.
     let mount: MountedItem?
     let locks: [ActiveLock]
     /// How many bytes the drive has left; nil: it has no limit, or nobody has asked. Some clients need a negative number
@@ -30,9 +30,9 @@ struct ItemView {
         self.mount.map { $0.item.number == self.item.number } ?? false
     }
 
-    /// What the person may do, in the letters of sync clients: read, delete, rename, move, write, create files and
+    /// What the user may do, in the letters of sync clients: read, delete, rename, move, write, create files and
     /// folders, share. `S` is for what others share, and `M` for drives of teams, before which some clients ask the
-    /// person whether to download them.
+    /// user whether to download them.
     var permissions: String {
         var letters =
             switch self.mount?.origin {
@@ -45,7 +45,7 @@ struct ItemView {
         guard self.role >= .viewer else { return letters }
         letters += "G"
         if let mount, self.isMount {
-            // A person can rename a mount for themselves, and doesn't need to keep it. In the top folder, desktop
+            // A user can rename a mount for themselves, and doesn't need to keep it. In the top folder, desktop
             // clients rename only what they may move. Of the rest they move the content, out of its drive.
             letters += mount.origin == .share ? "DNV" : "NV"
         } else if self.role >= .editor, !self.isTop {
@@ -121,7 +121,7 @@ struct LiveProperty: Sendable {
         LiveProperty(XMLName.ownCloud, "owner-id") { $0.owner.text.escapedForXML },
         LiveProperty(XMLName.ownCloud, "owner-display-name") { $0.owner.text.escapedForXML },
         LiveProperty(XMLName.nextcloud, "has-preview") {
-            $0.item.mayHavePicture ? "true" : "false"
+            $0.item.mayHaveThumbnail ? "true" : "false"
         },
         LiveProperty(XMLName.ownCloud, "checksums") {
             guard let sums = $0.item.file.map({ FileChecksums($0.head).all }), !sums.isEmpty else {

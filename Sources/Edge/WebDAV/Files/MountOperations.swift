@@ -13,9 +13,9 @@ enum MountOperations {
             throw DAVProblem(
                 .forbidden, "This belongs to a team. Somebody who manages the team can remove you")
         }
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await request.mounts.hide(
-                mount.item, of: request.person, deadline: request.deadline)
+                mount.item, of: request.user, deadline: request.deadline)
         }
         await request.respond(.noContent)
     }
@@ -37,9 +37,9 @@ enum MountOperations {
                 "Keep (\(mount.owner)) in the name. Without it, a device could mix the share with a "
                     + "folder of your own")
         }
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await request.mounts.rename(
-                mount.item, to: name, of: request.person, deadline: request.deadline)
+                mount.item, to: name, of: request.user, deadline: request.deadline)
         }
         await request.respond(.created)
     }
@@ -51,12 +51,12 @@ struct FoundMount {
     let place: LocatedItem
 }
 
-/// What the top folder of a person has beside the person's own items.
+/// What the top folder of a user has beside the user's own items.
 struct FoundMounts {
-    /// Those that the person can open.
+    /// Those that the user can open.
     private(set) var present: [FoundMount] = []
     /// Changes when anything is mounted, renamed or unmounted, when anything below a mount changes, and with what the
-    /// person may do there. Nil: there was no mount yet.
+    /// user may do there. Nil: there was no mount yet.
     private var mark: String?
 
     /// Asked at the same time.
@@ -74,7 +74,7 @@ struct FoundMounts {
     init(
         of subject: Subject, _ mounts: Mounts, _ drives: DriveAccess, _ deadline: Instant
     ) async throws(DAVProblem) {
-        let list = try await solving { () throws(DriveFault) in
+        let list = try await mappingErrors { () throws(DriveError) in
             try await mounts.list(of: subject, isFreshOnly: true, deadline: deadline)
         }
         guard list.revision.rawValue != 0 else { return }
@@ -92,7 +92,7 @@ struct FoundMounts {
         // What is in another mount is found there.
         let tops = Set(found.map(\.mount.item))
         self.present = found.filter { found in
-            let above = found.place.lineage.dropLast()
+            let above = found.place.ancestors.dropLast()
             return found.place.isPresent
                 && !above.contains { tops.contains(DriveItem($0, in: found.mount.item.drive)) }
         }
@@ -107,10 +107,10 @@ struct FoundMounts {
         _ mounts: ArraySlice<MountedItem>, for subject: Subject, _ drives: DriveAccess,
         _ deadline: Instant
     ) async throws(DAVProblem) -> [FoundMount] {
-        let answers = await withTaskGroup(of: (Int, Result<FoundItem, DriveFault>).self) { group in
+        let answers = await withTaskGroup(of: (Int, Result<FoundItem, DriveError>).self) { group in
             for (place, mount) in zip(mounts.indices, mounts) {
                 group.addTask {
-                    do throws(DriveFault) {
+                    do throws(DriveError) {
                         let found = try await drives.find(
                             ItemPath(from: mount.item.number), in: mount.item.drive, for: subject,
                             deadline: deadline)
@@ -118,7 +118,7 @@ struct FoundMounts {
                     } catch { return (place, .failure(error)) }
                 }
             }
-            var answers: [Int: Result<FoundItem, DriveFault>] = [:]
+            var answers: [Int: Result<FoundItem, DriveError>] = [:]
             for await (place, answer) in group { answers[place] = answer }
             return answers
         }
@@ -126,9 +126,9 @@ struct FoundMounts {
         for (place, mount) in zip(mounts.indices, mounts) {
             switch answers[place] {
             case .success(let item): found.append(FoundMount(mount: mount, place: item.place))
-            // It was deleted for good, the right has ended, or it only lets the person add files.
+            // It was deleted for good, the right has ended, or it only lets the user add files.
             case .failure(.refused(.noSuchItem)), .failure(.refused(.noSuchDrive)): continue
-            case .failure(let fault): throw DAVProblem(fault)
+            case .failure(let failure): throw DAVProblem(failure)
             case nil: throw DAVProblem(Refusal(.internalError, cause: "a mount has no answer"))
             }
         }

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -108,8 +108,8 @@ enum PropertyOperations {
 
     static func find(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let depth = try request.depth(else: .infinity)
-        let habits = ClientHabits(request.head)
-        let wanted = try Wanted(try await request.document()).without(habits.unreadableProperty)
+        let quirks = ClientQuirks(request.head)
+        let wanted = try Wanted(try await request.document()).without(quirks.unreadableProperty)
         // RFC 4918 §10.2: a file ignores the depth.
         if depth == .infinity, try await self.isFolder(path, request) {
             throw DAVProblem(
@@ -141,16 +141,16 @@ enum PropertyOperations {
         }
     }
 
-    /// How many bytes a drive has left; nil for people who see only a part of it. Without a limit it is what the client
+    /// How many bytes a drive has left; nil for users who see only a part of it. Without a limit it is what the client
     /// expects then.
     static func room(
         in drive: BucketName, _ request: DAVRequest
     ) async throws(DAVProblem) -> Int64? {
-        do throws(DriveFault) {
+        do throws(DriveError) {
             let use = try await request.drives.ask(
                 DriveQuery(drive, for: request.subject), deadline: request.deadline)
             return use.row.freeBytes(beside: use.root).map { Int64(clamping: $0) }
-                ?? ClientHabits(request.head).unlimitedRoom
+                ?? ClientQuirks(request.head).unlimitedRoom
         } catch {
             guard case .refused = error else { throw DAVProblem(error) }
             return nil
@@ -214,7 +214,7 @@ enum PropertyOperations {
     static func patch(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let patches = try self.patches(try await request.document())
         let target = try await request.target(path, withFolder: false)
-        guard let place = target.place, ClientHabits(request.head).means(place, by: target.path)
+        guard let place = target.place, ClientQuirks(request.head).means(place, by: target.path)
         else { throw .notFound }
         let item = place.item
         try await request.check(target, .item)
@@ -303,7 +303,7 @@ enum PropertyOperations {
             return
         }
         var attributes = file.head.attributes
-        attributes.metadata = description.properties.fields(beside: attributes.metadata)
+        attributes.metadata = description.properties.headers(beside: attributes.metadata)
         _ = try await request.change(
             DescribeFile(
                 target.path, in: target.drive, by: request.subject, attributes: attributes,

@@ -1,14 +1,14 @@
 import Catalog
 import Primitives
 
-/// The id of an item among everything that a person sees. Sync clients notice by it that an item has moved.
+/// The id of an item among everything that a user sees. Sync clients notice by it that an item has moved.
 package struct SyncID: Equatable {
     /// Below the bits that tell other drives apart.
     private static let itemBits: UInt64 = 40
     private static let driveBits: UInt64 = 22
 
     package let drive: BucketName
-    /// Some clients need a number. It is the item's own in the person's drive, and has marks of the drive in others.
+    /// Some clients need a number. It is the item's own in the user's drive, and has marks of the drive in others.
     package let number: UInt64
 
     package init(_ item: ItemNumber, in drive: BucketName, isOwn: Bool) {
@@ -30,7 +30,7 @@ package struct SyncID: Equatable {
 
     /// The item of a number that a client sends; nil if none of these drives has it.
     ///
-    /// - Parameter others: besides the person's own.
+    /// - Parameter others: besides the user's own.
     package static func item(
         _ number: UInt64, own: BucketName, others: some Sequence<BucketName>
     ) -> DriveItem? {

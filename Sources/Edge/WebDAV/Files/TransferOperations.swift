@@ -25,7 +25,7 @@ enum TransferOperations {
     private static func destinationPath(
         _ request: DAVRequest
     ) throws(DAVProblem) -> ArraySlice<UInt8> {
-        guard let text = request.head.fields.stated("destination"),
+        guard let text = request.head.headers.stated("destination"),
             let (host, path) = DAVPath.path(ofURL: text)
         else { throw .malformed("Destination must be a URL") }
         let own = request.head.host.map { String(decoding: $0, as: UTF8.self).lowercased() }
@@ -39,8 +39,8 @@ enum TransferOperations {
         _ request: DAVRequest, _ path: DAVPath, isMove: Bool
     ) async throws(DAVProblem) {
         let source = try await request.target(path, withFolder: false)
-        let habits = ClientHabits(request.head)
-        guard let place = source.place, habits.means(place, by: source.path) else {
+        let quirks = ClientQuirks(request.head)
+        guard let place = source.place, quirks.means(place, by: source.path) else {
             throw .notFound
         }
         if isMove, let mount = path.mount, path.isMount {
@@ -49,29 +49,29 @@ enum TransferOperations {
         }
         let destination = try await self.destination(request)
         if isMove {
-            try await request.renewListedTags(from: place.item, at: place.lineage, in: source.drive)
+            try await request.renewListedTags(from: place.item, at: place.ancestors, in: source.drive)
         }
         let target = try await request.target(destination)
-        let overwrites = request.overwrites ?? !(isMove && habits.isDesktopSync)
+        let overwrites = request.overwrites ?? !(isMove && quirks.isDesktopSync)
         let isSame = target.item?.number == place.item.number && target.drive == source.drive
         // The same name in other letters is another name, but the same file.
         let isRenamed = isSame && isMove && target.path.names.last != place.item.name
         guard !isSame || isRenamed else {
             throw DAVProblem(.forbidden, "Source and destination are the same")
         }
-        if !isRenamed { try habits.checkTwin(at: target) }
+        if !isRenamed { try quirks.checkTwin(at: target) }
         guard isRenamed || target.place == nil || overwrites else {
             throw DAVProblem(.preconditionFailed, "The destination exists already")
         }
         guard target.place != nil || target.folder?.item.isFolder == true else { throw .noFolder }
-        let isInside = target.drive == source.drive && target.lineage.contains(place.item.number)
+        let isInside = target.drive == source.drive && target.ancestors.contains(place.item.number)
         guard isSame || !isInside else { throw DAVProblem(DriveRefusal.insideItself) }
         try await self.check(source, target, request, isMove: isMove)
         var removed: Item?
         var precondition = target.precondition
         if let replaced = target.item, !isRenamed, replaced.isFolder || place.item.isFolder {
             // Deleting what the source is in would delete the source.
-            guard target.drive != source.drive || !place.lineage.contains(replaced.number) else {
+            guard target.drive != source.drive || !place.ancestors.contains(replaced.number) else {
                 throw DAVProblem(.conflict, "The destination has the source in it")
             }
             try await FileOperations.delete(target, if: .change(replaced.change), request)
@@ -107,12 +107,12 @@ enum TransferOperations {
 
     /// Puts back what something else should have replaced.
     private static func restore(_ item: Item, in drive: BucketName, _ request: DAVRequest) async {
-        do throws(DriveFault) {
+        do throws(DriveError) {
             _ = try await request.drives.restore(
                 DriveItem(item.number, in: drive), by: request.subject,
                 deadline: request.exchange.loop.now + Self.stepTimeout)
         } catch {
-            // It stays in the trash, where the person finds it.
+            // It stays in the trash, where the user finds it.
         }
     }
 
@@ -128,20 +128,20 @@ enum TransferOperations {
                     replaces: precondition != .absent))
         } else {
             let copy = self.copy(of: source, to: target, if: precondition, request)
-            moved = try await solving { () throws(DriveFault) in
+            moved = try await mappingErrors { () throws(DriveError) in
                 try await request.drives.move(
                     copy, on: request.exchange.loop, stepTimeout: Self.stepTimeout)
             }
         }
         // Locks stay with the place (RFC 4918 §7.6). Nothing is at the old one now.
-        request.locks.remove(below: source.lineage, in: source.drive)
+        request.locks.remove(below: source.ancestors, in: source.drive)
         // A folder that is replaced, or replaces, is another item. A replaced file keeps its locks.
         if let replaced = target.item, replaced.number != moved.item.number {
             let locks = request.locks.with { (table, now) in
                 table.locks(on: [replaced.number], in: target.drive, at: now)
             }
             for lock in locks {
-                request.locks.place(lock, at: target.lineage.dropLast() + [moved.item.number])
+                request.locks.place(lock, at: target.ancestors.dropLast() + [moved.item.number])
             }
         }
         return moved
@@ -153,7 +153,7 @@ enum TransferOperations {
     ) async throws(DAVProblem) -> LocatedItem {
         guard depth != .children else { throw .malformed("The depth of a copy is 0 or infinity") }
         let wanted = self.copy(of: source, to: target, if: precondition, request)
-        return try await solving { () throws(DriveFault) in
+        return try await mappingErrors { () throws(DriveError) in
             let loop = request.exchange.loop
             guard item.isFolder, depth == .item else {
                 return try await request.drives.copy(

@@ -12,13 +12,13 @@ struct ActiveLock {
     /// - Parameters:
     ///   - href: of an item for which the lock holds, percent-encoded.
     ///   - nameCount: how many names at the end of `href` are a path in the drive.
-    ///   - lineage: of that item.
-    init(_ lock: DAVLock, seenAt href: String, nameCount: Int, lineage: [ItemNumber], now: Instant)
+    ///   - ancestors: of that item.
+    init(_ lock: DAVLock, seenAt href: String, nameCount: Int, ancestors: [ItemNumber], now: Instant)
     {
         self.lock = lock
         let remaining = max(lock.ends, now) - now
         self.remainingSeconds = (remaining + .milliseconds(999)).components.seconds
-        let levels = min(lock.levels(above: lineage), nameCount)
+        let levels = min(lock.levels(above: ancestors), nameCount)
         self.root = "/" + href.splitBytes(separator: "/").dropLast(levels).joined(separator: "/")
     }
 

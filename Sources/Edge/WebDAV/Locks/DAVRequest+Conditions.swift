@@ -21,38 +21,38 @@ extension DAVRequest {
         if let found = try await self.find(path, in: drive) {
             return DAVTarget(
                 drive: drive, path: path, place: found.place, folder: nil,
-                lineage: try await self.lineage(of: found.place, in: drive))
+                ancestors: try await self.ancestors(of: found.place, in: drive))
         }
         var folder: LocatedItem?
         if withFolder, !path.names.isEmpty {
             let above = ItemPath(from: path.start, path.names.dropLast())
             folder = try await self.find(above, in: drive)?.place
         }
-        var lineage: [ItemNumber] = []
-        if let folder { lineage = try await self.lineage(of: folder, in: drive) }
+        var ancestors: [ItemNumber] = []
+        if let folder { ancestors = try await self.ancestors(of: folder, in: drive) }
         return DAVTarget(
-            drive: drive, path: path, place: nil, folder: folder, lineage: lineage)
+            drive: drive, path: path, place: nil, folder: folder, ancestors: ancestors)
     }
 
-    /// People see a shared folder as the top, but a lock on a folder above holds for them, too.
-    private func lineage(
+    /// Users see a shared folder as the top, but a lock on a folder above holds for them, too.
+    private func ancestors(
         of place: LocatedItem, in drive: BucketName
     ) async throws(DAVProblem) -> [ItemNumber] {
         let mayMatter = !self.locks.areNone || self.head.method == Method("LOCK")
-        guard mayMatter, place.top != .root else { return place.lineage }
-        return try await self.lineage(of: place.item.number, ownedBy: place.owner, in: drive)
-            ?? place.lineage
+        guard mayMatter, place.top != .root else { return place.ancestors }
+        return try await self.ancestors(of: place.item.number, ownedBy: place.owner, in: drive)
+            ?? place.ancestors
     }
 
     /// From the drive's root down; nil if the item is gone.
-    private func lineage(
+    private func ancestors(
         of item: ItemNumber, ownedBy owner: OwnerID, in drive: BucketName
     ) async throws(DAVProblem) -> [ItemNumber]? {
-        guard let owner = PersonName(owner.text) else { return nil }
-        do throws(DriveFault) {
+        guard let owner = UserName(owner.text) else { return nil }
+        do throws(DriveError) {
             let found = try await self.drives.find(
                 ItemPath(from: item), in: drive, for: owner, deadline: self.deadline)
-            return found.place.isPresent ? found.place.lineage : nil
+            return found.place.isPresent ? found.place.ancestors : nil
         } catch {
             guard case .refused = error else { throw DAVProblem(error) }
             return nil
@@ -78,10 +78,10 @@ extension DAVRequest {
         guard let lock = self.lockInTheWay(target, change) else { return }
         // Its item may have been moved or deleted by another door since.
         guard let owner = (target.place ?? target.folder)?.owner else { throw .locked }
-        let item = lock.lineage[lock.lineage.count - 1]
-        if let lineage = try await self.lineage(of: item, ownedBy: owner, in: target.drive) {
-            guard lineage != lock.lineage else { throw .locked }
-            self.locks.place(lock, at: lineage)
+        let item = lock.ancestors[lock.ancestors.count - 1]
+        if let ancestors = try await self.ancestors(of: item, ownedBy: owner, in: target.drive) {
+            guard ancestors != lock.ancestors else { throw .locked }
+            self.locks.place(lock, at: ancestors)
         } else {
             self.locks.remove(lock.token)
         }
@@ -100,22 +100,22 @@ extension DAVRequest {
     private func lockInTheWay(_ target: DAVTarget, _ change: Change) -> DAVLock? {
         let held = self.locks.with { (table, now) -> [DAVLock] in
             guard !table.isEmpty else { return [] }
-            var held = table.locks(on: target.lineage, in: target.drive, at: now)
+            var held = table.locks(on: target.ancestors, in: target.drive, at: now)
             if change == .membership || target.place == nil {
-                let folder = target.place == nil ? target.lineage : Array(target.lineage.dropLast())
+                let folder = target.place == nil ? target.ancestors : Array(target.ancestors.dropLast())
                 held += table.locks(on: folder, in: target.drive, at: now)
                 if target.place != nil {
-                    held += table.locks(below: target.lineage, in: target.drive, at: now)
+                    held += table.locks(below: target.ancestors, in: target.drive, at: now)
                 }
             }
             return held
         }
         guard !held.isEmpty else { return nil }
-        let tokens = self.head.fields.text("if").flatMap(IfField.init)?.tokens ?? []
+        let tokens = self.head.headers.text("if").flatMap(IfHeader.init)?.tokens ?? []
         // Of shared locks on an item one is enough.
         return held.first { lock in
             !held.contains {
-                $0.lineage.last == lock.lineage.last && $0.person == self.person
+                $0.ancestors.last == lock.ancestors.last && $0.user == self.user
                     && tokens.contains($0.token)
             }
         }
@@ -123,7 +123,7 @@ extension DAVRequest {
 
     /// The conditions of RFC 9110 §13 and the field `If`.
     func checkConditions(_ target: DAVTarget) async throws(DAVProblem) {
-        guard let conditions = Conditions(self.head.fields) else {
+        guard let conditions = Conditions(self.head.headers) else {
             throw .malformed("A condition of the request is malformed")
         }
         if !conditions.isEmpty {
@@ -134,8 +134,8 @@ extension DAVRequest {
                 throw .failed
             }
         }
-        guard let text = self.head.fields.text("if") else { return }
-        guard let field = IfField(text) else { throw .malformed("The field If is malformed") }
+        guard let text = self.head.headers.text("if") else { return }
+        guard let field = IfHeader(text) else { throw .malformed("The field If is malformed") }
         for list in field.lists {
             var about = target
             if let url = list.resource {
@@ -153,18 +153,18 @@ extension DAVRequest {
     /// the holder doesn't know that text.
     func takeUpLocks(_ tokens: some Sequence<String>, on target: DAVTarget) {
         guard let place = target.place, place.role >= .editor else { return }
-        let lastOther = place.item.updatedBy == self.person ? nil : place.item.updated
+        let lastOther = place.item.updatedBy == self.user ? nil : place.item.updated
         for token in tokens {
             self.locks.takeUp(
-                token, of: self.person, on: target.lineage, in: target.drive,
+                token, of: self.user, on: target.ancestors, in: target.drive,
                 changedByOthers: lastOther)
         }
     }
 
-    private func holds(_ list: IfField.List, for target: DAVTarget) -> Bool {
+    private func holds(_ list: IfHeader.List, for target: DAVTarget) -> Bool {
         self.takeUpLocks(list.conditions.compactMap(\.heldToken), on: target)
         let tokens = self.locks.with { (table, now) in
-            table.locks(on: target.lineage, in: target.drive, at: now).map(\.token)
+            table.locks(on: target.ancestors, in: target.drive, at: now).map(\.token)
         }
         return list.conditions.allSatisfy { condition in
             let isSo: Bool

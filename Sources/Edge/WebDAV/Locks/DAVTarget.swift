@@ -14,17 +14,17 @@ struct DAVTarget {
 
     /// That of the item, from the drive's root down where that matters for locks. A new item takes on the locks of its
     /// folder.
-    let lineage: [ItemNumber]
+    let ancestors: [ItemNumber]
 
     init(
         drive: BucketName, path: ItemPath, place: LocatedItem?, folder: LocatedItem?,
-        lineage: [ItemNumber]? = nil
+        ancestors: [ItemNumber]? = nil
     ) {
         self.drive = drive
         self.path = path
         self.place = place
         self.folder = folder
-        self.lineage = lineage ?? (place ?? folder)?.lineage ?? []
+        self.ancestors = ancestors ?? (place ?? folder)?.ancestors ?? []
     }
 
     /// What must still hold when the change is decided, so that conditions that were checked before count.

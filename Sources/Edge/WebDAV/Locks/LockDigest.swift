@@ -35,7 +35,7 @@ extension LockDigest: WireMessage {
         for hash in self.hashes { writer.write(hash) }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         for part in self.hashes.indices { self.hashes[part] = try reader.read() }
     }
 }

@@ -14,7 +14,7 @@ package enum LockNews: WireMessage, Equatable {
     case digest(LockDigest, since: Timestamp)
 
     private static let tokenBytes = 128
-    /// Of what clients say of the person.
+    /// Of what clients say of the user.
     package static let ownerBytes = 4_096
 
     /// The same news with its time on another clock, which reads `new` when the present one reads `old`.
@@ -37,9 +37,9 @@ package enum LockNews: WireMessage, Equatable {
         case .held(let lock):
             writer.write(UInt8(1))
             writer.writeString(lock.token)
-            lock.person.encode(into: &writer)
+            lock.user.encode(into: &writer)
             lock.drive.encode(into: &writer)
-            writer.writeArray(lock.lineage) { $0.write($1.rawValue) }
+            writer.writeArray(lock.ancestors) { $0.write($1.rawValue) }
             writer.write(lock.isDeep)
             writer.write(lock.isShared)
             writer.writeString(lock.owner)
@@ -56,7 +56,7 @@ package enum LockNews: WireMessage, Equatable {
         }
     }
 
-    package init(from reader: inout ByteReader) throws(FormatFault) {
+    package init(from reader: inout ByteReader) throws(FormatError) {
         let version = try reader.read(UInt8.self)
         guard version == 2 else { throw .unknownVersion(Int(version)) }
         let at = reader.offset
@@ -65,11 +65,11 @@ package enum LockNews: WireMessage, Equatable {
             self = .held(
                 DAVLock(
                     token: try reader.readString(field: "token", limit: Self.tokenBytes),
-                    person: try PersonName(from: &reader),
+                    user: try UserName(from: &reader),
                     drive: try BucketName(from: &reader),
-                    lineage: try reader.readArray(
+                    ancestors: try reader.readArray(
                         field: "lineage", limit: CatalogLimits.itemDepth + 2
-                    ) { (reader) throws(FormatFault) in ItemNumber(rawValue: try reader.read()) },
+                    ) { (reader) throws(FormatError) in ItemNumber(rawValue: try reader.read()) },
                     isDeep: try reader.readBool(), isShared: try reader.readBool(),
                     owner: try reader.readString(field: "owner", limit: Self.ownerBytes),
                     ends: Instant(nanoseconds: try reader.read()),

@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,8 +8,8 @@ import ObjectAccess
 import Primitives
 
 enum LockOperations {
-    static let usualSeconds: UInt32 = 600
-    static let mostSeconds: UInt32 = 3_600
+    static let defaultSeconds: UInt32 = 600
+    static let maxSeconds: UInt32 = 3_600
 
     static func lock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
         let document = try await request.document()
@@ -28,7 +28,7 @@ enum LockOperations {
         }
         let depth = try request.depth(else: .infinity)
         guard depth != .children else { throw .malformed("The depth of a lock is 0 or infinity") }
-        try ClientHabits(request.head).checkTwin(at: target)
+        try ClientQuirks(request.head).checkTwin(at: target)
         try await request.checkConditions(target)
         let isNew = target.place == nil
         if isNew { target = try await self.createFile(target, request) }
@@ -37,11 +37,11 @@ enum LockOperations {
         let seconds = self.seconds(request)
         let environment = request.locks.environment
         let token = LockToken(
-            environment.randomBytes(16), of: request.person, on: place.item.number,
+            environment.randomBytes(16), of: request.user, on: place.item.number,
             at: environment.wallClock, isDeep: depth == .infinity, isShared: isShared)
         let lock = DAVLock(
-            token: token.text, person: request.person, drive: target.drive,
-            lineage: target.lineage, isDeep: depth == .infinity, isShared: isShared,
+            token: token.text, user: request.user, drive: target.drive,
+            ancestors: target.ancestors, isDeep: depth == .infinity, isShared: isShared,
             owner: owner, ends: environment.now + .seconds(Int64(seconds)))
         guard request.locks.insert(lock) else {
             var problem = DAVProblem.locked
@@ -62,29 +62,29 @@ enum LockOperations {
         let stored = try await FileOperations.store(DigestedBody(BytesSource([])), upload, request)
         return DAVTarget(
             drive: target.drive, path: target.path, place: stored, folder: target.folder,
-            lineage: target.lineage + [stored.item.number])
+            ancestors: target.ancestors + [stored.item.number])
     }
 
     private static func renew(
         _ target: DAVTarget, at path: DAVPath, _ request: DAVRequest
     ) async throws(DAVProblem) {
-        guard let text = request.head.fields.text("if"), let field = IfField(text) else {
+        guard let text = request.head.headers.text("if"), let field = IfHeader(text) else {
             throw .malformed("A lock is made with a body, and renewed with the field If")
         }
         let seconds = self.seconds(request)
         request.takeUpLocks(field.tokens, on: target)
         let known = request.locks.with { (table, now) in
-            table.locks(on: target.lineage, in: target.drive, at: now).map(\.token)
+            table.locks(on: target.ancestors, in: target.drive, at: now).map(\.token)
         }
         let renewed = field.tokens.first(where: known.contains).flatMap {
-            request.locks.renew($0, of: request.person, seconds: seconds)
+            request.locks.renew($0, of: request.user, seconds: seconds)
         }
         guard let renewed else { throw .failed }
         await self.respond(.ok, renewed, on: target, at: path, request, isNew: false)
     }
 
     static func unlock(_ request: DAVRequest, _ path: DAVPath) async throws(DAVProblem) {
-        guard let field = request.head.fields.text("lock-token"), field.hasPrefix("<"),
+        guard let field = request.head.headers.text("lock-token"), field.hasPrefix("<"),
             field.hasSuffix(">")
         else { throw .malformed("Lock-Token must have the token of a lock: <opaquelocktoken:...>") }
         let token = String(field.dropFirst().dropLast())
@@ -92,7 +92,7 @@ enum LockOperations {
         guard let place = target.place else { throw .notFound }
         request.takeUpLocks([token], on: target)
         let lock = request.locks.with { (table, now) in
-            table.locks(on: target.lineage, in: target.drive, at: now).first { $0.token == token }
+            table.locks(on: target.ancestors, in: target.drive, at: now).first { $0.token == token }
         }
         guard let lock else {
             throw DAVProblem(
@@ -100,10 +100,10 @@ enum LockOperations {
                 condition: "lock-token-matches-request-uri")
         }
         // The holder may be gone, or have lost the right to the file (RFC 4918 §6.2).
-        let managesItem = place.role == .manager && lock.lineage.last == place.item.number
-        guard lock.person == request.person || managesItem else {
+        let managesItem = place.role == .manager && lock.ancestors.last == place.item.number
+        guard lock.user == request.user || managesItem else {
             throw DAVProblem(
-                .forbidden, "Only \(lock.person) or a manager of the locked item can end this lock")
+                .forbidden, "Only \(lock.user) or a manager of the locked item can end this lock")
         }
         request.locks.remove(token)
         await request.respond(.noContent)
@@ -111,14 +111,14 @@ enum LockOperations {
 
     /// `Timeout: Infinite, Second-4100000000` (RFC 4918 §10.7). The first one that is understood counts.
     private static func seconds(_ request: DAVRequest) -> UInt32 {
-        for word in (request.head.fields.text("timeout") ?? "").split(separator: ",") {
+        for word in (request.head.headers.text("timeout") ?? "").split(separator: ",") {
             let word = word.drop { $0 == " " }.lowercased()
-            if word == "infinite" { return self.mostSeconds }
+            if word == "infinite" { return self.maxSeconds }
             if word.hasPrefix("second-"), let seconds = UInt64(word.dropFirst(7)) {
-                return UInt32(clamping: min(max(seconds, 1), UInt64(self.mostSeconds)))
+                return UInt32(clamping: min(max(seconds, 1), UInt64(self.maxSeconds)))
             }
         }
-        return self.usualSeconds
+        return self.defaultSeconds
     }
 
     private static func respond(
@@ -128,7 +128,7 @@ enum LockOperations {
         let names = target.path.names.map(\.description)
         let active = ActiveLock(
             lock, seenAt: path.base + DAVPath.escaped(names), nameCount: names.count,
-            lineage: target.lineage, now: request.locks.environment.now)
+            ancestors: target.ancestors, now: request.locks.environment.now)
         let body =
             "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<d:prop xmlns:d=\"DAV:\">"
             + "<d:lockdiscovery>\(active.xml)</d:lockdiscovery></d:prop>\n"

@@ -5,29 +5,29 @@ import Primitives
 package struct DAVLock: Equatable, Sendable {
     /// See `LockToken`.
     package let token: String
-    package let person: PersonName
+    package let user: UserName
     package let drive: BucketName
     /// The numbers of the folders above the item, from the drive's root down, and that of the item. It was so when somebody
     /// last looked.
-    package var lineage: [ItemNumber]
+    package var ancestors: [ItemNumber]
     /// Whether it holds for everything below the item, too.
     package let isDeep: Bool
     package let isShared: Bool
-    /// What the client says of the person, as XML.
+    /// What the client says of the user, as XML.
     package let owner: String
     package var ends: Instant
     /// Counts renewals and moves.
     package var revision: UInt32
 
     package init(
-        token: String, person: PersonName, drive: BucketName, lineage: [ItemNumber],
+        token: String, user: UserName, drive: BucketName, ancestors: [ItemNumber],
         isDeep: Bool, isShared: Bool, owner: String, ends: Instant,
         revision: UInt32 = 0
     ) {
         self.token = token
-        self.person = person
+        self.user = user
         self.drive = drive
-        self.lineage = lineage
+        self.ancestors = ancestors
         self.isDeep = isDeep
         self.isShared = isShared
         self.owner = owner
@@ -38,24 +38,24 @@ package struct DAVLock: Equatable, Sendable {
     /// Of two states of one lock, all edges keep the one with the higher rank. The revision decides. If two edges
     /// have made the same revision, a hash of the lineage decides. Never 0.
     var rank: UInt64 {
-        let place = self.lineage.reduce(0) { StableHash.mix($0 ^ $1.rawValue) }
+        let place = self.ancestors.reduce(0) { StableHash.mix($0 ^ $1.rawValue) }
         return UInt64(self.revision) << 32 | place >> 32 | 1
     }
 
-    /// Whether it holds for the item at the end of `lineage`.
-    func holds(for lineage: [ItemNumber], in drive: BucketName) -> Bool {
-        guard self.drive == drive, let item = self.lineage.last else { return false }
-        return self.isDeep ? lineage.contains(item) : lineage.last == item
+    /// Whether it holds for the item at the end of `ancestors`.
+    func holds(for ancestors: [ItemNumber], in drive: BucketName) -> Bool {
+        guard self.drive == drive, let item = self.ancestors.last else { return false }
+        return self.isDeep ? ancestors.contains(item) : ancestors.last == item
     }
 
-    /// How many folders its item is above the one at the end of `lineage`.
-    func levels(above lineage: [ItemNumber]) -> Int {
-        lineage.reversed().prefix { $0 != self.lineage.last }.count
+    /// How many folders its item is above the one at the end of `ancestors`.
+    func levels(above ancestors: [ItemNumber]) -> Int {
+        ancestors.reversed().prefix { $0 != self.ancestors.last }.count
     }
 
-    /// Whether its item is the one at the end of `lineage`, or is below that.
-    func isBelow(_ lineage: [ItemNumber], in drive: BucketName) -> Bool {
-        self.drive == drive && lineage.last.map(self.lineage.contains) ?? false
+    /// Whether its item is the one at the end of `ancestors`, or is below that.
+    func isBelow(_ ancestors: [ItemNumber], in drive: BucketName) -> Bool {
+        self.drive == drive && ancestors.last.map(self.ancestors.contains) ?? false
     }
 }
 
@@ -68,11 +68,11 @@ package struct LockTable: Sendable {
     /// The tokens of locks that were given up, each with the time by which the lock has expired at all edges.
     /// Neither its holder (`Locks.takeUp`) nor another edge can bring such a lock back.
     private var ended: [String: Instant] = [:]
-    static let longestLock: Duration = .seconds(Int64(LockOperations.mostSeconds))
+    static let longestLock: Duration = .seconds(Int64(LockOperations.maxSeconds))
     /// Older locks are not taken up.
     static let memory: Duration = .seconds(7 * 86_400)
-    /// One person can't use up all locks.
-    private static let limitPerPerson = 1_000
+    /// One user can't use up all locks.
+    private static let limitPerUser = 1_000
 
     package init() {}
 
@@ -84,27 +84,27 @@ package struct LockTable: Sendable {
     }
 
     /// Those that hold for an item, by their tokens.
-    func locks(on lineage: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
+    func locks(on ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
-            .filter { $0.ends > now && $0.holds(for: lineage, in: drive) }
+            .filter { $0.ends > now && $0.holds(for: ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
     /// Those on an item and on everything below it.
-    func locks(below lineage: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
+    func locks(below ancestors: [ItemNumber], in drive: BucketName, at now: Instant) -> [DAVLock] {
         self.locks.values
-            .filter { $0.ends > now && $0.isBelow(lineage, in: drive) }
+            .filter { $0.ends > now && $0.isBelow(ancestors, in: drive) }
             .sorted { $0.token < $1.token }
     }
 
     /// False if another lock or the limit forbids it (RFC 4918 §6.2).
     package mutating func insert(_ lock: DAVLock, at now: Instant) -> Bool {
         self.locks = self.locks.filter { $0.value.ends > now }
-        var others = self.locks(on: lock.lineage, in: lock.drive, at: now)
-        if lock.isDeep { others += self.locks(below: lock.lineage, in: lock.drive, at: now) }
+        var others = self.locks(on: lock.ancestors, in: lock.drive, at: now)
+        if lock.isDeep { others += self.locks(below: lock.ancestors, in: lock.drive, at: now) }
         guard others.allSatisfy({ $0.isShared && lock.isShared }), self.locks.count < Self.limit,
             self.ended[lock.token] == nil,
-            self.locks.values.count(where: { $0.person == lock.person }) < Self.limitPerPerson
+            self.locks.values.count(where: { $0.user == lock.user }) < Self.limitPerUser
         else { return false }
         self.locks[lock.token] = lock
         return true
@@ -114,9 +114,9 @@ package struct LockTable: Sendable {
     ///
     /// A renewal never shortens a lock: an edge that missed it would bring the longer one back.
     package mutating func renew(
-        _ token: String, of person: PersonName, seconds: UInt32, at now: Instant
+        _ token: String, of user: UserName, seconds: UInt32, at now: Instant
     ) -> DAVLock? {
-        guard let lock = self.locks[token], lock.ends > now, lock.person == person else {
+        guard let lock = self.locks[token], lock.ends > now, lock.user == user else {
             return nil
         }
         self.locks[token]?.revision &+= 1
@@ -125,9 +125,9 @@ package struct LockTable: Sendable {
     }
 
     /// Notes where the item of a lock is now. It may be another item that took the place of the first.
-    package mutating func place(_ token: String, at lineage: [ItemNumber]) -> DAVLock? {
+    package mutating func place(_ token: String, at ancestors: [ItemNumber]) -> DAVLock? {
         self.locks[token]?.revision &+= 1
-        self.locks[token]?.lineage = lineage
+        self.locks[token]?.ancestors = ancestors
         return self.locks[token]
     }
 

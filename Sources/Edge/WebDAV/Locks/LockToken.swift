@@ -4,12 +4,12 @@ import Primitives
 /// The name of a lock, which nobody can guess. It says who has locked what, so that an edge which has forgotten the lock can
 /// take it up again when its holder comes back.
 ///
-/// `opaquelocktoken:UUID/PERSON/ITEM-SECONDS-KIND` (RFC 4918 §6.5 and appendix C).
+/// `opaquelocktoken:UUID/USER/ITEM-SECONDS-KIND` (RFC 4918 §6.5 and appendix C).
 package struct LockToken: Equatable {
     private static let scheme = "opaquelocktoken:"
 
     package let text: String
-    package let person: PersonName
+    package let user: UserName
     package let item: ItemNumber
     /// In seconds.
     package let granted: Timestamp
@@ -18,7 +18,7 @@ package struct LockToken: Equatable {
 
     /// - Parameter random: 16 bytes.
     package init(
-        _ random: [UInt8], of person: PersonName, on item: ItemNumber, at time: Timestamp,
+        _ random: [UInt8], of user: UserName, on item: ItemNumber, at time: Timestamp,
         isDeep: Bool, isShared: Bool
     ) {
         var rest = Hex.encode(random)[...]
@@ -28,9 +28,9 @@ package struct LockToken: Equatable {
         }.joined(separator: "-")
         let seconds = time.milliseconds / 1_000
         self.text =
-            "\(Self.scheme)\(uuid)/\(person)/\(item)-\(seconds)-\(isDeep ? "deep" : "flat")"
+            "\(Self.scheme)\(uuid)/\(user)/\(item)-\(seconds)-\(isDeep ? "deep" : "flat")"
             + (isShared ? "-shared" : "")
-        self.person = person
+        self.user = user
         self.item = item
         self.granted = Timestamp(milliseconds: seconds * 1_000)
         self.isDeep = isDeep
@@ -41,7 +41,7 @@ package struct LockToken: Equatable {
     package init?(_ text: String) {
         let parts = text.splitBytes(separator: "/", omittingEmptySubsequences: false)
         guard text.hasPrefix(Self.scheme), parts.count == 3,
-            let person = PersonName(String(parts[1]))
+            let user = UserName(String(parts[1]))
         else { return nil }
         let words = parts[2].split(separator: "-", omittingEmptySubsequences: false)
         guard (3...4).contains(words.count), let item = ItemNumber(text: words[0]),
@@ -49,7 +49,7 @@ package struct LockToken: Equatable {
             words.count == 3 || words[3] == "shared"
         else { return nil }
         self.text = text
-        self.person = person
+        self.user = user
         self.item = item
         self.granted = Timestamp(milliseconds: Int64(seconds) * 1_000)
         self.isDeep = words[2] == "deep"

@@ -22,9 +22,9 @@ package final class Locks: Sendable {
     var areNone: Bool { self.table.withLock { $0.isEmpty } }
 
     /// Notes where the item of a lock is now.
-    package func place(_ lock: DAVLock, at lineage: [ItemNumber]) {
+    package func place(_ lock: DAVLock, at ancestors: [ItemNumber]) {
         let now = self.environment.now
-        let placed = self.table.withLock { $0.place(lock.token, at: lineage) }
+        let placed = self.table.withLock { $0.place(lock.token, at: ancestors) }
         if let placed { self.tell(.held(placed), at: now) }
     }
 
@@ -43,9 +43,9 @@ package final class Locks: Sendable {
     }
 
     /// Lets a lock last longer. Nil if it has ended, or belongs to somebody else.
-    package func renew(_ token: String, of person: PersonName, seconds: UInt32) -> DAVLock? {
+    package func renew(_ token: String, of user: UserName, seconds: UInt32) -> DAVLock? {
         let now = self.environment.now
-        let lock = self.table.withLock { $0.renew(token, of: person, seconds: seconds, at: now) }
+        let lock = self.table.withLock { $0.renew(token, of: user, seconds: seconds, at: now) }
         if let lock { self.tell(.held(lock), at: now) }
         return lock
     }
@@ -54,23 +54,23 @@ package final class Locks: Sendable {
     /// as well get a new one.
     ///
     /// - Parameters:
-    ///   - lineage: of the item that the holder is about to change.
+    ///   - ancestors: of the item that the holder is about to change.
     ///   - lastOther: when somebody else made the last change of it; nil: nobody else did.
     package func takeUp(
-        _ text: String, of person: PersonName, on lineage: [ItemNumber], in drive: BucketName,
+        _ text: String, of user: UserName, on ancestors: [ItemNumber], in drive: BucketName,
         changedByOthers lastOther: Timestamp? = nil
     ) {
         let knownSince = self.knownSince.withLock { $0 }
-        guard let token = LockToken(text), token.person == person, token.granted < knownSince,
+        guard let token = LockToken(text), token.user == user, token.granted < knownSince,
             knownSince < token.granted + LockTable.memory,
             lastOther.map({ $0 < token.granted }) ?? true,
-            let place = lineage.firstIndex(of: token.item),
+            let place = ancestors.firstIndex(of: token.item),
             !self.with({ (table, now) in table.all(at: now).contains { $0.token == text } })
         else { return }
-        let seconds = LockOperations.usualSeconds
+        let seconds = LockOperations.defaultSeconds
         _ = self.insert(
             DAVLock(
-                token: text, person: person, drive: drive, lineage: Array(lineage[...place]),
+                token: text, user: user, drive: drive, ancestors: Array(ancestors[...place]),
                 isDeep: token.isDeep, isShared: token.isShared, owner: "",
                 ends: self.environment.now + .seconds(Int64(seconds))))
     }
@@ -83,8 +83,8 @@ package final class Locks: Sendable {
     }
 
     /// Ends the locks on an item that is gone from its place, and on everything below it.
-    func remove(below lineage: [ItemNumber], in drive: BucketName) {
-        let gone = self.with { (table, now) in table.locks(below: lineage, in: drive, at: now) }
+    func remove(below ancestors: [ItemNumber], in drive: BucketName) {
+        let gone = self.with { (table, now) in table.locks(below: ancestors, in: drive, at: now) }
         for lock in gone { self.remove(lock.token) }
     }
 
@@ -115,7 +115,7 @@ package final class Locks: Sendable {
     /// - Parameter reply: sends a message to the edge that sent this one.
     package func receive(_ message: [UInt8], reply: ([UInt8]) -> Void) {
         let news: LockNews
-        do throws(FormatFault) { news = try LockNews(decoding: message) } catch { return }
+        do throws(FormatError) { news = try LockNews(decoding: message) } catch { return }
         let now = self.environment.now
         switch news.movingClock(from: Self.messageTime, to: now) {
         case .held(let lock): self.table.withLock { $0.learn(lock, at: now) }

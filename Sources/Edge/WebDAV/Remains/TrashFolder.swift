@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -10,7 +10,7 @@ import Primitives
 /// number of the item, because several may have the same.
 struct TrashFolder {
     /// A client gets the latest ones.
-    private static let mostItems = 10_000
+    private static let maxItems = 10_000
 
     private let request: DAVRequest
     private let path: DAVPath
@@ -32,11 +32,11 @@ struct TrashFolder {
             await self.request.respond(.noContent)
         case ("MOVE", 2):
             let item = try await self.item(names[1])
-            let target = self.request.head.fields.stated("destination").flatMap(DAVPath.path)
+            let target = self.request.head.headers.stated("destination").flatMap(DAVPath.path)
             guard let target, target.path.starts(with: (self.path.base + "/restore/").utf8) else {
                 throw DAVProblem(.forbidden, "Deleted files are moved to \(self.path.base)/restore")
             }
-            let place = try await solving { () throws(DriveFault) in
+            let place = try await mappingErrors { () throws(DriveError) in
                 try await self.request.drives.restore(
                     item, by: self.request.subject, deadline: self.request.deadline)
             }
@@ -65,13 +65,13 @@ struct TrashFolder {
         }
         let mounts = try await FoundMounts(self.request).present
         let shared = Set(mounts.map(\.mount.item.drive)).sorted { $0.text < $1.text }
-        var drives = ([self.request.person.drive] + shared)[...]
+        var drives = ([self.request.user.drive] + shared)[...]
         var after: TrashPlace?
         var count = 0
         try await self.request.respond(answer) { (answer) async throws(DAVProblem) in
             guard let drive = drives.first else { return false }
             let query = TrashQuery(of: drive, for: self.request.subject, after: after)
-            let page = try await solving { () throws(DriveFault) in
+            let page = try await mappingErrors { () throws(DriveError) in
                 try await self.request.drives.ask(query, deadline: self.request.exchange.deadline)
             }
             for item in page.items {
@@ -79,7 +79,7 @@ struct TrashFolder {
             }
             count += page.items.count
             after = page.next
-            if after == nil || count >= Self.mostItems {
+            if after == nil || count >= Self.maxItems {
                 (drives, after, count) = (drives.dropFirst(), nil, 0)
             }
             return true
@@ -97,7 +97,7 @@ struct TrashFolder {
         let folders = (above.map { [$0.mount.name] } ?? []) + place.folders.map(\.name)
         let location = (folders.map(\.description) + [name]).joined(separator: "/")
         let values =
-            Self.usualValues(place.item, id) + [
+            Self.defaultValues(place.item, id) + [
                 (XMLName(XMLName.nextcloud, "trashbin-filename"), name.escapedForXML),
                 (
                     XMLName(XMLName.nextcloud, "trashbin-original-location"),
@@ -125,14 +125,14 @@ struct TrashFolder {
             guard hasMore else { return false }
             let query = ChildrenQuery(
                 of: ItemPath(from: item.number, below), in: item.drive, for: subject, after: after)
-            let page = try await solving { () throws(DriveFault) in
+            let page = try await mappingErrors { () throws(DriveError) in
                 try await self.request.drives.ask(query, deadline: deadline)
             }
             guard !page.folder.isPresent, below.count == names.count - 2 else { throw .notFound }
             if after == nil {
                 let id = self.request.syncID(of: page.folder.item, in: item.drive)
                 wanted.describe(
-                    Self.usualValues(page.folder.item, id),
+                    Self.defaultValues(page.folder.item, id),
                     at: href + (page.folder.item.isFolder ? "/" : ""), in: &answer)
             }
             for child in page.children {
@@ -140,7 +140,7 @@ struct TrashFolder {
                 let place = "\(href)/\(DAVPath.escaped(child.name.description))"
                 let name = XMLName(XMLName.nextcloud, "trashbin-filename")
                 wanted.describe(
-                    Self.usualValues(child, id) + [(name, child.name.description.escapedForXML)],
+                    Self.defaultValues(child, id) + [(name, child.name.description.escapedForXML)],
                     at: place + (child.isFolder ? "/" : ""), in: &answer)
             }
             (after, hasMore) = (page.children.last?.name.key, page.hasMore)
@@ -148,7 +148,7 @@ struct TrashFolder {
         }
     }
 
-    private static func usualValues(_ item: Item, _ id: SyncID) -> [(XMLName, String)] {
+    private static func defaultValues(_ item: Item, _ id: SyncID) -> [(XMLName, String)] {
         var values: [(XMLName, String)] = [
             (.dav("resourcetype"), item.isFolder ? "<d:collection/>" : ""),
             (.dav("getlastmodified"), HTTPDate.text(item.modified)),
@@ -168,11 +168,11 @@ struct TrashFolder {
 
     // MARK: Deleting for good
 
-    /// The trash of the person's own drive. That of others belongs to them.
+    /// The trash of the user's own drive. That of others belongs to them.
     private func empty() async throws(DAVProblem) {
-        try await solving { () throws(DriveFault) in
+        try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.emptyTrash(
-                of: self.request.person.drive, by: self.request.subject,
+                of: self.request.user.drive, by: self.request.subject,
                 deadline: self.request.deadline)
         }
         await self.request.respond(.noContent)
@@ -182,11 +182,11 @@ struct TrashFolder {
 extension DAVRequest {
     /// The item that a client names by its number.
     func item(ofSyncID number: UInt64) async throws(DAVProblem) -> DriveItem {
-        let mounts = try await solving { () throws(DriveFault) in
+        let mounts = try await mappingErrors { () throws(DriveError) in
             try await self.mounts.list(of: self.subject, deadline: self.deadline).items
         }
         let item = SyncID.item(
-            number, own: self.person.drive, others: mounts.lazy.map(\.item.drive))
+            number, own: self.user.drive, others: mounts.lazy.map(\.item.drive))
         guard let item else { throw .notFound }
         return item
     }

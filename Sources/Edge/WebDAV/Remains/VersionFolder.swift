@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -38,10 +38,10 @@ struct VersionFolder {
         let wanted = try PropertyOperations.Wanted(try await self.request.document())
         let query = FileVersionsQuery(
             of: ItemPath(from: item.number), in: item.drive, for: self.request.subject)
-        let versions = try await solving { () throws(DriveFault) in
+        let versions = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.ask(query, deadline: self.request.deadline)
         }
-        let fileName = try await solving { () throws(DriveFault) in
+        let fileName = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.find(
                 ItemPath(from: item.number), in: item.drive, for: self.request.subject,
                 deadline: self.request.deadline)
@@ -66,12 +66,12 @@ struct VersionFolder {
     }
 
     private func get(_ version: VersionID, of item: DriveItem) async throws(DAVProblem) {
-        let found = try await solving { () throws(DriveFault) in
+        let found = try await mappingErrors { () throws(DriveError) in
             try await self.request.drives.find(
                 ItemPath(from: item.number), version: version, in: item.drive,
                 for: self.request.subject, withBytes: true, deadline: self.request.deadline)
         }
-        try await solving { () throws(Refusal) in
+        try await mappingErrors { () throws(Refusal) in
             try await FileResponse.serve(
                 found, in: item.drive, for: self.request.subject, of: self.request.drives,
                 to: self.request.exchange, isDownload: true)

@@ -1,4 +1,4 @@
-import Documents
+import Formats
 import Primitives
 
 /// What must hold of a file that a client searches for (RFC 5323 §5.4 to §5.12).

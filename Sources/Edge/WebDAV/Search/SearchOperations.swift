@@ -1,5 +1,5 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
@@ -8,13 +8,13 @@ import Primitives
 /// Searches of sync clients: by name, by date and type for a gallery, and for favourites.
 enum SearchOperations {
     static let method = Method("SEARCH")
-    private static let mostFiles = 5_000
+    private static let maxFiles = 5_000
     /// See `SearchCondition.cost`. A gallery's search costs about 300.
     private static let maxConditionCost = 4_096
-    /// In a list that a person reads.
-    private static let mostEntries = 100
+    /// In a list that a user reads.
+    private static let maxEntries = 100
 
-    /// Answers a search in everything that the person sees (RFC 5323). False if the request asks for something else.
+    /// Answers a search in everything that the user sees (RFC 5323). False if the request asks for something else.
     static func answer(_ request: DAVRequest) async throws(DAVProblem) -> Bool {
         guard request.head.method == self.method else { return false }
         guard let search = try await request.document()?.first("basicsearch"),
@@ -28,7 +28,7 @@ enum SearchOperations {
         let limit = (search.first("limit")?.first("nresults")?.text).flatMap { Int($0) }
         let wish = TreeSearch.Wish(
             condition: condition, isLatestFirst: order == "getlastmodified",
-            limit: min(max(limit ?? Self.mostFiles, 1), Self.mostFiles))
+            limit: min(max(limit ?? Self.maxFiles, 1), Self.maxFiles))
         let scope = search.first("from")?.first("scope")?.first("href")?.text ?? ""
         try await self.respond(request, wish, below: try await self.top(scope, request), properties)
         return true
@@ -42,8 +42,8 @@ enum SearchOperations {
         let text = PercentCoding.decode(Array(scope.utf8)[...])
             .flatMap { String(validating: $0, as: UTF8.self) }
         let words = (text ?? scope).splitBytes(separator: "/")
-        guard words.count >= 2, words[0] == "files", words[1] == request.person.text else {
-            throw DAVProblem(.notFound, "Only /files/\(request.person) can be searched")
+        guard words.count >= 2, words[0] == "files", words[1] == request.user.text else {
+            throw DAVProblem(.notFound, "Only /files/\(request.user) can be searched")
         }
         return try await request.locate(inTree: words.dropFirst(2).joined(separator: "/"))
     }
@@ -57,7 +57,7 @@ enum SearchOperations {
             return try await request.respond(MultiStatus())
         }
         let wish = TreeSearch.Wish(
-            condition: .compares(.equal, property: "favorite", with: "1"), limit: self.mostFiles)
+            condition: .compares(.equal, property: "favorite", with: "1"), limit: self.maxFiles)
         try await self.respond(request, wish, below: path, document.first("prop"))
     }
 
@@ -67,7 +67,7 @@ enum SearchOperations {
     ) async throws(DAVProblem) {
         let wanted = PropertyOperations.Wanted.named(
             try PropertyOperations.Wanted.propertyNames(in: properties))
-        let base = DAVPath.treePrefix(of: request.person)
+        let base = DAVPath.treePrefix(of: request.user)
         var answer = MultiStatus()
         for found in try await TreeSearch(request).find(wish, below: top) {
             let item = found.place.item
@@ -96,7 +96,7 @@ enum SearchOperations {
         guard !FoldedName.of(term).isEmpty else { throw .malformed("term is missing") }
         let wish = TreeSearch.Wish(
             condition: .compares(.like, property: "displayname", with: "%\(term)%"),
-            limit: self.mostEntries)
+            limit: self.maxEntries)
         let found = try await TreeSearch(request).find(
             wish, below: try await request.locate(inTree: ""))
         return [
@@ -105,15 +105,15 @@ enum SearchOperations {
         ]
     }
 
-    private static func entry(_ found: TreeSearch.Found, _ exchange: DoorExchange) -> JSONValue {
+    private static func entry(_ found: TreeSearch.Found, _ exchange: APIExchange) -> JSONValue {
         let names = found.names.map(\.description)
-        let picture =
-            found.place.item.mayHavePicture
+        let thumbnail =
+            found.place.item.mayHaveThumbnail
             ? exchange.url(of: "\(PreviewCalls.path)?fileId=\(found.id.number)") : ""
         return [
             "title": .text(names.last ?? ""),
             "subline": .text("/" + names.dropLast().joined(separator: "/")),
-            "thumbnailUrl": .text(picture), "resourceUrl": .text(exchange.url(of: "/")),
+            "thumbnailUrl": .text(thumbnail), "resourceUrl": .text(exchange.url(of: "/")),
             "icon": "", "rounded": false,
             "attributes": [
                 "fileId": .text("\(found.id.number)"),

@@ -1,12 +1,12 @@
 import Catalog
-import Documents
+import Formats
 import DriveAccess
 import Gateway
 import HTTPSyntax
 import ObjectAccess
 import Primitives
 
-/// Finds files in what sync clients see of a person: the own drive, and what others share.
+/// Finds files in what sync clients see of a user: the own drive, and what others share.
 struct TreeSearch {
     struct Found {
         let place: LocatedItem
@@ -28,7 +28,7 @@ struct TreeSearch {
     }
 
     /// Of all drives together. What comes later is not found.
-    private static let mostItems = 200_000
+    private static let maxItems = 200_000
 
     private let request: DAVRequest
     private let mounts: [FoundMount]
@@ -57,13 +57,13 @@ struct TreeSearch {
             }
         }
         let text = FoldedName.of(wish.condition.namePart)
-        var left = Self.mostItems
+        var left = Self.maxItems
         for (drive, folder) in folders {
             var start: [SearchPlace] = []
             repeat {
                 let query = SearchQuery(
                     for: text, below: folder, in: drive, for: self.request.subject, start: start)
-                let page = try await solving { () throws(DriveFault) in
+                let page = try await mappingErrors { () throws(DriveError) in
                     try await self.request.drives.ask(query, deadline: self.request.deadline)
                 }
                 self.add(page.items, in: drive, to: &found)
@@ -82,7 +82,7 @@ struct TreeSearch {
 
     private func item(_ number: UInt64) async throws(DAVProblem) -> [Found] {
         let item = SyncID.item(
-            number, own: self.request.person.drive,
+            number, own: self.request.user.drive,
             others: self.mounts.lazy.map(\.mount.item.drive))
         guard let item,
             let found = try await self.request.find(ItemPath(from: item.number), in: item.drive)
@@ -94,12 +94,12 @@ struct TreeSearch {
     private func locate(_ place: LocatedItem, in drive: BucketName) -> Found? {
         let id = self.request.syncID(of: place.item, in: drive)
         let names = place.folders.map(\.name) + [place.item.name]
-        guard drive != self.request.person.drive else {
+        guard drive != self.request.user.drive else {
             return Found(place: place, id: id, mount: nil, names: names)
         }
         for found in self.mounts where found.mount.item.drive == drive {
             // The first name is that of the item after the top.
-            guard let depth = place.lineage.firstIndex(of: found.mount.item.number) else {
+            guard let depth = place.ancestors.firstIndex(of: found.mount.item.number) else {
                 continue
             }
             let below = place.item.number == place.top ? [] : names.dropFirst(depth)

@@ -2,10 +2,10 @@ import FileClient
 import IORuntime
 import Settings
 
-/// `holdfast backup`: copies people and their drives to a directory, and back into a new cluster.
+/// `holdfast backup`: copies users and their drives to a directory, and back into a new cluster.
 enum BackupCommand {
     static let subcommand = Subcommand(
-        name: "backup", summary: "save people and their drives, and restore them",
+        name: "backup", summary: "save users and their drives, and restore them",
         help: """
             holdfast backup save --dir DIR --to TARGET
             holdfast backup restore --dir DIR --from TARGET [--merge]
@@ -15,12 +15,12 @@ enum BackupCommand {
             every byte. If it was interrupted or something failed, repeat the command.
 
             save     copies what changed, and then removes what the cluster no longer has
-            restore  prints a link for each person, who chooses a new password with it
+            restore  prints a link for each user, who chooses a new password with it
 
             Not saved: passwords, sessions, keys, older versions, trash, shares, links, and
             buckets that are no drives (for these use rclone).
 
-              --merge       restore files also to people who have some already. They keep
+              --merge       restore files also to users who have some already. They keep
                             their password and their other files
               --edges LIST  reach the cluster here and not at the nodes of DIR
               --ca FILE     certificate authorities for https edges, in PEM (those of DIR)
@@ -31,19 +31,19 @@ enum BackupCommand {
         parser: OptionParser(
             flags: ["merge", "quiet"], values: ["dir", "to", "from", "edges", "ca", "jobs"],
             operands: 1...1, operandName: Self.verbs.joined(separator: "|")),
-        run: { options, environment async throws(CommandFault) in
+        run: { options, environment async throws(CommandError) in
             switch options.operands[0] {
             case "save":
                 let target = try Self.directory("to", notWith: ["from", "merge"], options)
                 return try await BackupWork.run(options, environment) {
-                    (work) async throws(CommandFault) in
+                    (work) async throws(CommandError) in
                     try await BackupSave(work, to: target).run()
                 }
             case "restore":
                 let source = try Self.directory("from", notWith: ["to"], options)
                 let merges = options.flag("merge")
                 return try await BackupWork.run(options, environment) {
-                    (work) async throws(CommandFault) in
+                    (work) async throws(CommandError) in
                     try await BackupRestore(work, from: source, merges: merges).run()
                 }
             case let other:
@@ -55,7 +55,7 @@ enum BackupCommand {
 
     private static func directory(
         _ option: String, notWith others: [String], _ options: ParsedOptions
-    ) throws(CommandFault) -> String {
+    ) throws(CommandError) -> String {
         for other in others where options.isGiven(other) {
             throw .usage("--\(other) is not for backup \(options.operands[0])")
         }

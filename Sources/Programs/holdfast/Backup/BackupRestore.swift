@@ -5,7 +5,7 @@ import IORuntime
 import Node
 import Primitives
 
-/// Creates the people of a backup with their drives, and invites them.
+/// Creates the users of a backup with their drives, and invites them.
 struct BackupRestore {
     private let work: BackupWork
     private let source: String
@@ -17,19 +17,19 @@ struct BackupRestore {
         self.merges = merges
     }
 
-    func run() async throws(CommandFault) -> Int32 {
+    func run() async throws(CommandError) -> Int32 {
         let saved = try await self.saved()
         var record = try await RestoreRecord.read(of: saved.cluster, self.work)
-        let present: SavedPeople
-        do throws(OperatorFault) { present = try await self.work.cluster.savedPeople() } catch {
+        let present: SavedUsers
+        do throws(OperatorError) { present = try await self.work.cluster.savedUsers() } catch {
             throw .failed("\(error)")
         }
         let owners = Dictionary(uniqueKeysWithValues: present.drives.map { ($0.name, $0.owner) })
         let inTheWay = saved.drives.map(\.name).filter {
             owners[$0] != nil && !record.begun.contains($0)
         }
-        // Every new cluster has the person admin, whose drive is empty.
-        var inUse: [PersonName] = []
+        // Every new cluster has the user admin, whose drive is empty.
+        var inUse: [UserName] = []
         for name in inTheWay where !self.merges {
             if try await self.hasFiles(name, ownedBy: owners[name] ?? name) { inUse.append(name) }
         }
@@ -43,26 +43,26 @@ struct BackupRestore {
         for name in inTheWay {
             _ = try await self.upload(name, as: owners[name] ?? name, &totals)
         }
-        for entry in saved.people {
-            guard let name = PersonName(entry.name), !inTheWay.contains(name) else { continue }
+        for entry in saved.users {
+            guard let name = UserName(entry.name), !inTheWay.contains(name) else { continue }
             try await self.restore(
                 name, ownedBy: owners[name], &record, &totals
-            ) { () async throws(CommandFault) in try await self.complete(name, entry) }
+            ) { () async throws(CommandError) in try await self.complete(name, entry) }
         }
         for team in saved.teams ?? [] {
-            guard let name = PersonName(team.name), !inTheWay.contains(name) else { continue }
+            guard let name = UserName(team.name), !inTheWay.contains(name) else { continue }
             try await self.restore(
                 name, isTeam: true, ownedBy: owners[name], &record, &totals
-            ) { () async throws(CommandFault) in try await self.complete(name, team) }
+            ) { () async throws(CommandError) in try await self.complete(name, team) }
         }
         // Each of these belongs to a temporary user of its name until its files are there.
         for drive in saved.inheritedDrives {
-            guard let name = PersonName(drive.name), let owner = PersonName(drive.owner),
+            guard let name = UserName(drive.name), let owner = UserName(drive.owner),
                 !inTheWay.contains(name)
             else { continue }
             try await self.restore(
                 name, ownedBy: owners[name], &record, &totals
-            ) { () async throws(CommandFault) in
+            ) { () async throws(CommandError) in
                 try await self.handOver(name, to: owner, quotaBytes: drive.quotaBytes)
             }
         }
@@ -73,13 +73,13 @@ struct BackupRestore {
     ///
     /// - Parameter owner: of the drive; nil if there is none yet.
     private func restore(
-        _ name: PersonName, isTeam: Bool = false, ownedBy owner: PersonName?,
+        _ name: UserName, isTeam: Bool = false, ownedBy owner: UserName?,
         _ record: inout RestoreRecord,
-        _ totals: inout BackupWork.Totals, complete: () async throws(CommandFault) -> Void
-    ) async throws(CommandFault) {
+        _ totals: inout BackupWork.Totals, complete: () async throws(CommandError) -> Void
+    ) async throws(CommandError) {
         guard !record.finished.contains(name) else { return }
         if owner == nil {
-            // Before the person exists, so that the next run knows whom it may go on with.
+            // Before the user exists, so that the next run knows whom it may go on with.
             record.begun.insert(name)
             try await record.write(self.work)
             guard try await self.create(name, isTeam: isTeam) else {
@@ -98,8 +98,8 @@ struct BackupRestore {
     }
 
     private func end(
-        _ saved: SavedPeople, _ record: RestoreRecord, _ totals: BackupWork.Totals
-    ) async throws(CommandFault) -> Int32 {
+        _ saved: SavedUsers, _ record: RestoreRecord, _ totals: BackupWork.Totals
+    ) async throws(CommandError) -> Int32 {
         let copied =
             "\(TransferText.counted(totals.files, "file")), \(TransferText.size(totals.bytes))"
         guard totals.failures == 0 else {
@@ -112,38 +112,38 @@ struct BackupRestore {
         if !self.work.isQuiet {
             BackupWork.say(
                 "everything is restored: "
-                    + "\(TransferText.counted(saved.people.count, "person", "people")), "
+                    + "\(TransferText.counted(saved.users.count, "user", "users")), "
                     + "\(TransferText.counted(saved.drives.count, "drive")), \(copied)")
         }
         return ExitStatus.done
     }
 
     private func hasFiles(
-        _ drive: PersonName, ownedBy owner: PersonName
-    ) async throws(CommandFault) -> Bool {
-        do throws(OperatorFault) {
+        _ drive: UserName, ownedBy owner: UserName
+    ) async throws(CommandError) -> Bool {
+        do throws(OperatorError) {
             return try await self.work.cluster.hasFiles(in: drive.drive, of: owner)
         } catch { throw .failed("\(error)") }
     }
 
-    private static func list(_ names: [PersonName]) -> String {
+    private static func list(_ names: [UserName]) -> String {
         let shown = names.prefix(5).map(\.text).joined(separator: ", ")
         return names.count > 5 ? "\(shown) and \(names.count - 5) more" : shown
     }
 
-    // MARK: People
+    // MARK: Users
 
     /// Returns false if the name can't be given out.
-    private func create(_ name: PersonName, isTeam: Bool) async throws(CommandFault) -> Bool {
-        do throws(OperatorFault) {
+    private func create(_ name: UserName, isTeam: Bool) async throws(CommandError) -> Bool {
+        do throws(OperatorError) {
             try await self.work.cluster.withAccounts {
-                (accounts, deadline) async throws(AccountFault) in
+                (accounts, deadline) async throws(AccountError) in
                 if isTeam {
                     try await accounts.createTeam(
                         name, quotaBytes: nil, by: .ofOperator, deadline: deadline)
                 } else {
                     try await accounts.create(
-                        Accounts.NewPerson(name), by: .ofOperator, deadline: deadline)
+                        Accounts.NewUser(name), by: .ofOperator, deadline: deadline)
                 }
             }
             return true
@@ -154,18 +154,18 @@ struct BackupRestore {
         }
     }
 
-    /// Does what would be in the way before the files are there, and invites the person.
+    /// Does what would be in the way before the files are there, and invites the user.
     private func complete(
-        _ name: PersonName, _ entry: SavedPeople.Entry
-    ) async throws(CommandFault) {
-        var changes = PersonChanges()
+        _ name: UserName, _ entry: SavedUsers.Entry
+    ) async throws(CommandError) {
+        var changes = UserChanges()
         changes.isAdministrator = entry.administrator
         changes.isDisabled = entry.disabled
         changes.mayCreateBuckets = entry.mayCreateBuckets
         changes.displayName = entry.displayName
         changes.email = entry.email
         let wanted = changes
-        try await self.operate { (accounts, deadline) throws(AccountFault) in
+        try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.change(name, wanted, by: .ofOperator, deadline: deadline)
             try await accounts.setQuota(
                 entry.quotaBytes, of: name, by: .ofOperator, deadline: deadline)
@@ -176,30 +176,30 @@ struct BackupRestore {
             }
             return
         }
-        let secret = try await self.operate { (accounts, deadline) throws(AccountFault) in
+        let secret = try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.invite(name, by: .ofOperator, deadline: deadline)
         }
         let edges: [String]
-        do throws(OperatorFault) {
+        do throws(OperatorError) {
             edges = try await self.work.cluster.edges(clusterDirectory: self.work.clusterDirectory)
         } catch { throw .failed("\(error)") }
-        let line = PersonCommand.invitation(of: name, secret, at: edges.first ?? "")
+        let line = UserCommand.invitation(of: name, secret, at: edges.first ?? "")
         Terminal.write(line, to: .output)
     }
 
-    private func complete(_ name: PersonName, _ team: SavedPeople.TeamEntry)
-        async throws(CommandFault)
+    private func complete(_ name: UserName, _ team: SavedUsers.TeamEntry)
+        async throws(CommandError)
     {
-        try await self.operate { (accounts, deadline) throws(AccountFault) in
+        try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.setQuota(
                 team.quotaBytes, of: name, by: .ofOperator, deadline: deadline)
         }
         for member in team.members {
-            guard let user = PersonName(member.name), let role = DriveRole(rawValue: member.role)
+            guard let user = UserName(member.name), let role = DriveRole(rawValue: member.role)
             else {
                 throw .failed("the backup's list of members of \(name) is damaged")
             }
-            try await self.operate { (accounts, deadline) throws(AccountFault) in
+            try await self.operate { (accounts, deadline) throws(AccountError) in
                 try await accounts.setRole(
                     role, of: user, in: name, by: .ofOperator, deadline: deadline)
             }
@@ -207,9 +207,9 @@ struct BackupRestore {
     }
 
     private func operate<Value>(
-        _ work: (Accounts, Instant) async throws(AccountFault) -> Value
-    ) async throws(CommandFault) -> Value {
-        do throws(OperatorFault) { return try await self.work.cluster.withAccounts(work) } catch {
+        _ work: (Accounts, Instant) async throws(AccountError) -> Value
+    ) async throws(CommandError) -> Value {
+        do throws(OperatorError) { return try await self.work.cluster.withAccounts(work) } catch {
             throw .failed("\(error)")
         }
     }
@@ -217,9 +217,9 @@ struct BackupRestore {
     // MARK: Drives
 
     private func handOver(
-        _ drive: PersonName, to heir: PersonName, quotaBytes: UInt64?
-    ) async throws(CommandFault) {
-        try await self.operate { (accounts, deadline) throws(AccountFault) in
+        _ drive: UserName, to heir: UserName, quotaBytes: UInt64?
+    ) async throws(CommandError) {
+        try await self.operate { (accounts, deadline) throws(AccountError) in
             try await accounts.setQuota(
                 quotaBytes, of: drive, by: .ofOperator, deadline: deadline)
             try await accounts.remove(drive, heir: heir, by: .ofOperator, deadline: deadline)
@@ -228,8 +228,8 @@ struct BackupRestore {
 
     /// Returns false if something failed.
     private func upload(
-        _ drive: PersonName, as owner: PersonName, _ totals: inout BackupWork.Totals
-    ) async throws(CommandFault) -> Bool {
+        _ drive: UserName, as owner: UserName, _ totals: inout BackupWork.Totals
+    ) async throws(CommandError) -> Bool {
         let directory = BackupSave.directory(ofDrive: drive, in: self.source)
         var options = TransferOptions()
         options.skipsSame = true
@@ -238,20 +238,20 @@ struct BackupRestore {
         let chosen = options
         return try await self.work.withDrive(
             of: owner, "\(drive): restored", adding: &totals
-        ) { (client, progress, display) async throws(FileClientFault) in
+        ) { (client, progress, display) async throws(FileClientError) in
             try await client.put(
                 [directory], to: RemotePath(bucket: drive.text), options: chosen,
                 progress: progress, report: display.report)
         }
     }
 
-    private func saved() async throws(CommandFault) -> SavedPeople {
-        let path = "\(self.source)/\(SavedPeople.fileName)"
-        let bytes = try await self.work.blocking { (files) throws(FileFault) in
+    private func saved() async throws(CommandError) -> SavedUsers {
+        let path = "\(self.source)/\(SavedUsers.fileName)"
+        let bytes = try await self.work.blocking { (files) throws(FileError) in
             try files.contents(of: path, limit: 1 << 30)
         }
-        let saved: SavedPeople
-        do throws(SavedPeople.Fault) { saved = try SavedPeople(bytes) } catch {
+        let saved: SavedUsers
+        do throws(SavedUsers.Failure) { saved = try SavedUsers(bytes) } catch {
             throw .failed("\(path): \(error)")
         }
         if saved.completed == nil {

@@ -1,13 +1,13 @@
 import Catalog
-import Documents
+import Formats
 import FileClient
 import IORuntime
 import Node
 import Primitives
 
-/// Copies people and drives to a directory:
+/// Copies users and drives to a directory:
 ///
-///     people.json    who there is
+///     users.json    who there is
 ///     drives/ada/    the files of the drive ada
 ///     former/        what the cluster no longer has, until the copy is complete
 struct BackupSave {
@@ -19,14 +19,14 @@ struct BackupSave {
         self.target = target
     }
 
-    static func directory(ofDrive drive: PersonName, in backup: String) -> String {
+    static func directory(ofDrive drive: UserName, in backup: String) -> String {
         "\(backup)/drives/\(drive)"
     }
 
-    func run() async throws(CommandFault) -> Int32 {
+    func run() async throws(CommandError) -> Int32 {
         let began = self.work.environment.wallClock
-        var saved: SavedPeople
-        do throws(OperatorFault) { saved = try await self.work.cluster.savedPeople() } catch {
+        var saved: SavedUsers
+        do throws(OperatorError) { saved = try await self.work.cluster.savedUsers() } catch {
             throw .failed("\(error)")
         }
         try await self.checkTarget(is: saved.cluster)
@@ -37,7 +37,7 @@ struct BackupSave {
             try await self.save(drive.name, of: drive.owner, &totals)
         }
         let copied =
-            "\(TransferText.counted(saved.people.count, "person", "people")), "
+            "\(TransferText.counted(saved.users.count, "user", "users")), "
             + "\(TransferText.counted(saved.drives.count, "drive")), "
             + "\(TransferText.counted(totals.files, "file")), \(TransferText.size(totals.bytes))"
         guard totals.failures == 0 else {
@@ -54,15 +54,15 @@ struct BackupSave {
     }
 
     private func save(
-        _ drive: PersonName, of owner: PersonName, _ totals: inout BackupWork.Totals
-    ) async throws(CommandFault) {
+        _ drive: UserName, of owner: UserName, _ totals: inout BackupWork.Totals
+    ) async throws(CommandError) {
         let directory = Self.directory(ofDrive: drive, in: self.target)
         let former = "\(self.target)/former/\(drive)"
         var outdated: [String] = []
         var listed = 0
         let isComplete = try await self.work.withDrive(
             of: owner, "\(drive): saved", adding: &totals
-        ) { (client, progress, display) async throws(FileClientFault) in
+        ) { (client, progress, display) async throws(FileClientError) in
             outdated = try await client.mirror(
                 RemotePath(bucket: drive.text), into: directory, former: former,
                 progress: progress, report: display.report)
@@ -70,7 +70,7 @@ struct BackupSave {
         }
         guard isComplete else { return }
         let unlisted: [String]
-        do throws(OperatorFault) {
+        do throws(OperatorError) {
             unlisted = try await self.work.cluster.unlistedFiles(
                 in: drive.drive, of: owner, listed: listed)
         } catch { throw .failed("\(error)") }
@@ -81,7 +81,7 @@ struct BackupSave {
         }
         totals.failures += unlisted.count
         let old = outdated
-        try await self.work.blocking { (files) throws(FileFault) in
+        try await self.work.blocking { (files) throws(FileError) in
             var isSynced = false
             for path in old where try files.kind(path) != nil {
                 // The new files must survive a power cut before the former ones go.
@@ -93,10 +93,10 @@ struct BackupSave {
     }
 
     /// Throws if the directory has anything that this cluster's backup would delete.
-    private func checkTarget(is cluster: String) async throws(CommandFault) {
-        let (target, file) = (self.target, "\(self.target)/\(SavedPeople.fileName)")
+    private func checkTarget(is cluster: String) async throws(CommandError) {
+        let (target, file) = (self.target, "\(self.target)/\(SavedUsers.fileName)")
         let (isEmpty, bytes) = try await self.work.blocking {
-            (files) throws(FileFault) -> (Bool, [UInt8]?) in
+            (files) throws(FileError) -> (Bool, [UInt8]?) in
             try files.makeDirectory(target)
             let isThere = try files.status(file) != nil
             // A file system of its own has this folder.
@@ -109,8 +109,8 @@ struct BackupSave {
             }
             return
         }
-        let there: SavedPeople
-        do throws(SavedPeople.Fault) { there = try SavedPeople(bytes) } catch {
+        let there: SavedUsers
+        do throws(SavedUsers.Failure) { there = try SavedUsers(bytes) } catch {
             throw .failed("\(file): \(error)")
         }
         guard there.cluster == cluster else {
@@ -120,18 +120,18 @@ struct BackupSave {
         }
     }
 
-    private func write(_ saved: SavedPeople) async throws(CommandFault) {
+    private func write(_ saved: SavedUsers) async throws(CommandError) {
         let (target, bytes) = (self.target, saved.bytes)
-        try await self.work.blocking { (files) throws(FileFault) in
+        try await self.work.blocking { (files) throws(FileError) in
             try ProgramEnvironment.syncFileSystem(of: target)
-            try files.replace("\(target)/\(SavedPeople.fileName)", with: bytes)
+            try files.replace("\(target)/\(SavedUsers.fileName)", with: bytes)
         }
     }
 
-    /// Removes the drives of people who are gone.
-    private func removeOtherDrives(than drives: [String]) async throws(CommandFault) {
+    /// Removes the drives of users who are gone.
+    private func removeOtherDrives(than drives: [String]) async throws(CommandError) {
         let target = self.target
-        try await self.work.blocking { (files) throws(FileFault) in
+        try await self.work.blocking { (files) throws(FileError) in
             try files.makeDirectory("\(target)/drives")
             for name in try files.list("\(target)/drives") where !drives.contains(name) {
                 try files.removeTree("\(target)/drives/\(name)")

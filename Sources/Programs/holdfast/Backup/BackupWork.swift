@@ -23,7 +23,7 @@ final class BackupWork: Sendable {
     private let security: (any ChannelSecurity)?
     private let open = Mutex<Access?>(nil)
 
-    /// A client that uses one person's drives.
+    /// A client that uses one user's drives.
     private struct Access: Sendable {
         let client: FileClient
         let key: AccessKeyID
@@ -45,11 +45,11 @@ final class BackupWork: Sendable {
 
     static func run(
         _ options: ParsedOptions, _ environment: RealEnvironment,
-        _ body: (BackupWork) async throws(CommandFault) -> Int32
-    ) async throws(CommandFault) -> Int32 {
+        _ body: (BackupWork) async throws(CommandError) -> Int32
+    ) async throws(CommandError) -> Int32 {
         ProgramEnvironment.keepNewFilesPrivate()
         let directory: String
-        do throws(SettingsFault) {
+        do throws(SettingsError) {
             directory = try SettingSources(
                 options: options, variables: ProgramEnvironment.variables
             ).require("dir").value
@@ -67,11 +67,11 @@ final class BackupWork: Sendable {
     /// Lets only one backup of a cluster run at a time, because each deletes the keys that it finds.
     private static func lock(
         _ directory: String, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> any File {
+    ) async throws(CommandError) -> any File {
         let (files, path) = (environment.files, directory + "/authority/ca.pem")
         let lock: (any File)?
-        do throws(FileFault) {
-            lock = try await environment.blocking(.disk) { () throws(FileFault) -> (any File)? in
+        do throws(FileError) {
+            lock = try await environment.blocking(.disk) { () throws(FileError) -> (any File)? in
                 let file = try files.open(path, .read)
                 if try file.tryLock() { return file }
                 file.close()
@@ -84,16 +84,16 @@ final class BackupWork: Sendable {
 
     private init(
         _ options: ParsedOptions, _ directory: String, _ environment: RealEnvironment
-    ) async throws(CommandFault) {
+    ) async throws(CommandError) {
         self.environment = environment
         self.clusterDirectory = directory
         self.isQuiet = options.flag("quiet")
         let (files, now) = (environment.files, environment.wallClock)
         var edges = options.value("edges").map(SettingSources.list)
         let authorities: String
-        do throws(OperatorFault) {
+        do throws(OperatorError) {
             let identity = try await environment.blocking(.disk) {
-                () throws(OperatorFault) -> OperatorIdentity in
+                () throws(OperatorError) -> OperatorIdentity in
                 try OperatorIdentity(clusterDirectory: directory, now: now, files)
             }
             self.cluster = try ClusterOperator(identity, in: environment)
@@ -121,18 +121,18 @@ final class BackupWork: Sendable {
         self.clientOptions = wanted
         let chosen = try await Self.text(of: options.value("ca"), environment)
         self.security = try addresses.first(where: \.isSecure).flatMap {
-            (edge) throws(CommandFault) in
+            (edge) throws(CommandError) in
             try ClientCommand.security(edge, authorities: chosen ?? authorities)
         }
     }
 
     private static func text(
         of path: String?, _ environment: RealEnvironment
-    ) async throws(CommandFault) -> String? {
+    ) async throws(CommandError) -> String? {
         guard let path else { return nil }
         let files = environment.files
-        do throws(FileFault) {
-            return try await environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            return try await environment.blocking(.disk) { () throws(FileError) in
                 String(decoding: try files.contents(of: path), as: UTF8.self)
             }
         } catch { throw .transfer(.file(error)) }
@@ -151,17 +151,17 @@ final class BackupWork: Sendable {
     ///
     /// Reports a fault of this drive and returns. Throws if the others would have it, too.
     func withDrive(
-        of owner: PersonName, _ verb: String, adding totals: inout Totals,
-        _ body: (FileClient, TransferProgress, ProgressDisplay) async throws(FileClientFault) ->
+        of owner: UserName, _ verb: String, adding totals: inout Totals,
+        _ body: (FileClient, TransferProgress, ProgressDisplay) async throws(FileClientError) ->
             Void
-    ) async throws(CommandFault) -> Bool {
+    ) async throws(CommandError) -> Bool {
         let access = try await self.access(for: owner)
         let progress = TransferProgress()
         let display = ProgressDisplay(verb, progress, isQuiet: self.isQuiet, self.environment)
-        var fault: FileClientFault?
+        var failure: FileClientError?
         display.begin()
-        do throws(FileClientFault) { try await body(access.client, progress, display) } catch {
-            fault = error
+        do throws(FileClientError) { try await body(access.client, progress, display) } catch {
+            failure = error
         }
         display.end()
         access.client.close()
@@ -171,16 +171,16 @@ final class BackupWork: Sendable {
         let counts = progress.counts
         totals.files += counts.filesDone + counts.filesSame
         totals.bytes += counts.bytes - min(counts.bytes, counts.bytesFailed)
-        totals.failures += counts.filesFailed + (fault == nil ? 0 : 1)
-        if let fault {
-            if fault.endsBackup { throw .transfer(fault) }
-            ErrorLine.write(fault.description)
+        totals.failures += counts.filesFailed + (failure == nil ? 0 : 1)
+        if let failure {
+            if failure.endsBackup { throw .transfer(failure) }
+            ErrorLine.write(failure.description)
         }
-        return fault == nil && counts.filesFailed == 0
+        return failure == nil && counts.filesFailed == 0
     }
 
-    private func access(for owner: PersonName) async throws(CommandFault) -> Access {
-        do throws(OperatorFault) {
+    private func access(for owner: UserName) async throws(CommandError) -> Access {
+        do throws(OperatorError) {
             let key = try await self.cluster.createBackupKey(for: owner)
             var options = self.clientOptions
             options.credentials = .accessKey(key.id.text, secret: Redacted(key.secret))
@@ -194,7 +194,7 @@ final class BackupWork: Sendable {
     }
 
     private func delete(_ key: AccessKeyID) async {
-        do throws(OperatorFault) { try await self.cluster.deleteBackupKey(key) } catch {
+        do throws(OperatorError) { try await self.cluster.deleteBackupKey(key) } catch {
             ErrorLine.write("the key \(key) is left until the next backup: \(error)")
         }
     }
@@ -203,11 +203,11 @@ final class BackupWork: Sendable {
 
     /// Does something with files, away from the loop.
     func blocking<Value: Sendable>(
-        _ work: @escaping @Sendable (any FileSystem) throws(FileFault) -> Value
-    ) async throws(CommandFault) -> Value {
+        _ work: @escaping @Sendable (any FileSystem) throws(FileError) -> Value
+    ) async throws(CommandError) -> Value {
         let files = self.environment.files
-        do throws(FileFault) {
-            return try await self.environment.blocking(.disk) { () throws(FileFault) in
+        do throws(FileError) {
+            return try await self.environment.blocking(.disk) { () throws(FileError) in
                 try work(files)
             }
         } catch { throw .transfer(.file(error)) }
@@ -218,7 +218,7 @@ final class BackupWork: Sendable {
     }
 }
 
-extension FileClientFault {
+extension FileClientError {
     /// Whether the drives that follow would have the same fault.
     fileprivate var endsBackup: Bool {
         if case .noEdgeAnswered = self { return true }

@@ -86,7 +86,7 @@ package struct FaultDirector: Sendable {
         }
     }
 
-    private func mend(_ fault: Fault) {
+    private func mend(_ fault: Failure) {
         switch fault {
         case .crash(let node), .powerCut(let node), .failedSync(let node), .pause(let node),
             .dieDuringWork(let node, _, _):

@@ -1,7 +1,7 @@
 import Primitives
 
 /// One fault, on machines by their positions.
-package enum Fault: Sendable, Equatable {
+package enum Failure: Sendable, Equatable {
     case crash(Int)
     case powerCut(Int)
     case dieDuringWork(Int, SimulatedDeath, afterDiskOperations: Int)
@@ -47,10 +47,10 @@ package struct FaultPlan: Sendable, Equatable {
     package struct Event: Sendable, Equatable {
         package let start: Duration
         package let length: Duration
-        package let fault: Fault
+        package let fault: Failure
         package var end: Duration { self.start + self.length }
 
-        package init(start: Duration, length: Duration, fault: Fault) {
+        package init(start: Duration, length: Duration, fault: Failure) {
             self.start = start
             self.length = length
             self.fault = fault
@@ -120,7 +120,7 @@ package struct FaultPlan: Sendable, Equatable {
     ) -> [Event] {
         let node = generator.below(nodeCount)
         let other = (node + 1 + generator.below(max(1, nodeCount - 1))) % nodeCount
-        func one(_ fault: Fault) -> [Event] { [Event(start: start, length: length, fault: fault)] }
+        func one(_ fault: Failure) -> [Event] { [Event(start: start, length: length, fault: fault)] }
         switch kind {
         case .crash: return one(.crash(node))
         case .powerCut: return one(.powerCut(node))

@@ -68,12 +68,12 @@ package struct FaultRates: Sendable, Equatable {
         rates.disk.syncTime = .microseconds(100)...(.microseconds(200 + generator.below(20_000)))
         for kind in FaultKind.allCases where generator.chance(0.5) {
             let seconds = generator.number(in: 5...60)
-            rates[kind] = Rate(every: .seconds(seconds), for: Self.usualLength(of: kind))
+            rates[kind] = Rate(every: .seconds(seconds), for: Self.defaultLength(of: kind))
         }
         return rates
     }
 
-    private static func usualLength(of kind: FaultKind) -> ClosedRange<Duration> {
+    private static func defaultLength(of kind: FaultKind) -> ClosedRange<Duration> {
         switch kind {
         case .crash, .powerCut, .dieDuringWork, .failedSync: .milliseconds(100)...(.seconds(20))
         case .pause: .milliseconds(10)...(.seconds(10))

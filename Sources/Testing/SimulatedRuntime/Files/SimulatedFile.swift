@@ -27,7 +27,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
 
     private func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, changes: Bool = false
-    ) throws(FileFault) {
+    ) throws(FileError) {
         invariant(!self.isClosed, "\(self.path) is used while open")
         // EBADF
         if changes && self.isReadOnly {
@@ -38,23 +38,23 @@ package final class SimulatedFile: File, @unchecked Sendable {
 
     package func read(
         into buffer: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         try self.read(into: buffer) { $0.read(into: buffer, at: Int(clamping: offset)) }
     }
 
     package func readBlocks(
         into blocks: UnsafeMutableRawBufferPointer, at offset: UInt64
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         try self.read(into: blocks) { $0.readDevice(into: blocks, at: Int(clamping: offset)) }
     }
 
     private func read(
         into buffer: UnsafeMutableRawBufferPointer, _ body: (FileContent) -> Int
-    ) throws(FileFault) -> Int {
+    ) throws(FileError) -> Int {
         try self.begin(.read(sizeBytes: buffer.count), "pread")
         let conditions = self.disk.conditions
         if self.disk.generator.chance(conditions.readFailureProbability) {
-            throw SimulatedFileSystem.deviceFault("pread", self.path)
+            throw SimulatedFileSystem.deviceError("pread", self.path)
         }
         let count = body(self.file.content)
         if count > 0, self.disk.generator.chance(conditions.bitFlipOnReadProbability) {
@@ -66,14 +66,14 @@ package final class SimulatedFile: File, @unchecked Sendable {
 
     package func write(
         _ buffers: [UnsafeRawBufferPointer], at offset: UInt64
-    ) throws(FileFault) {
+    ) throws(FileError) {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(buffers.reduce(0) { $0 + $1.count })
         for buffer in buffers { bytes.append(contentsOf: buffer) }
         try self.begin(.write(sizeBytes: bytes.count), "pwrite", changes: true)
         let conditions = self.disk.conditions
         if self.disk.generator.chance(conditions.writeFailureProbability) {
-            throw SimulatedFileSystem.deviceFault("pwrite", self.path)
+            throw SimulatedFileSystem.deviceError("pwrite", self.path)
         }
         var start = Int(offset)
         if self.disk.generator.chance(conditions.misdirectedWriteProbability) {
@@ -85,7 +85,7 @@ package final class SimulatedFile: File, @unchecked Sendable {
     }
 
     /// Writes what there is room for, as a real disk does before it says that it is full.
-    private func place(_ bytes: [UInt8], at start: Int) throws(FileFault) {
+    private func place(_ bytes: [UInt8], at start: Int) throws(FileError) {
         let range = start..<start + bytes.count
         let freePages = Int(clamping: self.disk.freeBytes / UInt64(FileContent.pageBytes))
         var fitting = bytes.count
@@ -103,26 +103,26 @@ package final class SimulatedFile: File, @unchecked Sendable {
         if fitting < bytes.count { throw .full(path: self.path) }
     }
 
-    package func sync() throws(FileFault) {
+    package func sync() throws(FileError) {
         try self.begin(.sync(sizeBytes: self.file.content.unsyncedBytes), "fdatasync")
         if self.disk.drawSyncFailure() {
             self.file.content.syncFailed(&self.disk.generator)
-            throw SimulatedFileSystem.deviceFault("fdatasync", self.path)
+            throw SimulatedFileSystem.deviceError("fdatasync", self.path)
         }
         self.file.content.synced()
     }
 
-    package func startWriteback(_ range: Range<UInt64>) throws(FileFault) {
+    package func startWriteback(_ range: Range<UInt64>) throws(FileError) {
         try self.begin(.metadata, "sync_file_range")
     }
 
-    package func truncate(to sizeBytes: UInt64) throws(FileFault) {
+    package func truncate(to sizeBytes: UInt64) throws(FileError) {
         try self.begin(.extentChange, "ftruncate", changes: true)
         self.fileSystem.changed(self.file)
         self.disk.tree.holding(self.file) { $0.content.resize(to: Int(sizeBytes)) }
     }
 
-    package func preallocate(_ range: Range<UInt64>) throws(FileFault) {
+    package func preallocate(_ range: Range<UInt64>) throws(FileError) {
         try self.begin(.extentChange, "fallocate", changes: true)
         let range = Int(range.lowerBound)..<Int(range.upperBound)
         let needed = UInt64(self.file.content.newPages(for: range) * FileContent.pageBytes)
@@ -130,18 +130,18 @@ package final class SimulatedFile: File, @unchecked Sendable {
         self.disk.tree.holding(self.file) { $0.content.preallocate(range) }
     }
 
-    package func punchHole(_ range: Range<UInt64>) throws(FileFault) {
+    package func punchHole(_ range: Range<UInt64>) throws(FileError) {
         try self.begin(.extentChange, "fallocate", changes: true)
         let range = Int(range.lowerBound)..<Int(range.upperBound)
         self.disk.tree.holding(self.file) { $0.content.punch(range) }
     }
 
-    package func sizeBytes() throws(FileFault) -> UInt64 {
+    package func sizeBytes() throws(FileError) -> UInt64 {
         try self.begin(.metadata, "fstat")
         return self.file.content.sizeBytes
     }
 
-    package func tryLock() throws(FileFault) -> Bool {
+    package func tryLock() throws(FileError) -> Bool {
         try self.begin(.metadata, "flock")
         let own = ObjectIdentifier(self)
         if let holder = self.file.lockHolder { return holder == own }

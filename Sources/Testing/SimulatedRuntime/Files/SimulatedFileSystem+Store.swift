@@ -16,7 +16,7 @@ extension SimulatedFileSystem {
     }
 
     /// Makes the directory a store, durably.
-    func writeStoreMarker(in directory: String) throws(FileFault) {
+    func writeStoreMarker(in directory: String) throws(FileError) {
         try self.writeDurably("\(directory)/\(StoreFormat.markerName)", StoreFormat.marker)
         try self.syncDirectory(directory)
     }
@@ -24,7 +24,7 @@ extension SimulatedFileSystem {
     /// Writes a store's pairs as files, durably, into a new directory.
     func writeStoreCheckpoint(
         _ contents: StoreContents, in directory: String
-    ) throws(FileFault) {
+    ) throws(FileError) {
         if try self.status(directory) != nil { throw .exists(path: directory) }
         try self.makeDirectory(directory)
         try self.writeDurably(
@@ -34,7 +34,7 @@ extension SimulatedFileSystem {
         try self.syncDirectory(slash == directory.startIndex ? "/" : String(directory[..<slash]))
     }
 
-    private func writeDurably(_ path: String, _ bytes: [UInt8]) throws(FileFault) {
+    private func writeDurably(_ path: String, _ bytes: [UInt8]) throws(FileError) {
         let file = try self.open(path, .openOrCreate)
         defer { file.close() }
         try file.truncate(to: 0)
@@ -43,8 +43,8 @@ extension SimulatedFileSystem {
     }
 }
 
-extension StoreFault {
-    init(_ fault: FileFault) {
+extension StoreError {
+    init(_ fault: FileError) {
         switch fault {
         case .full(let path): self = .full(path)
         case .notFound(let path): self = .corrupt("\(path) is missing")

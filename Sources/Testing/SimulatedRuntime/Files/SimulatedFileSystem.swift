@@ -24,21 +24,21 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     /// What every call begins with; nothing may happen when the process is dead.
     func begin(
         _ operation: SimulatedDisk.Operation, _ call: String, _ path: String
-    ) throws(FileFault) {
+    ) throws(FileError) {
         self.simulator.noteBlockingCall(call, path)
         guard self.disk.begin(operation, by: self.generation) else {
-            throw Self.deviceFault(call, path)
+            throw Self.deviceError(call, path)
         }
     }
 
     /// Whether the process that this is the view of lives.
     var isAlive: Bool { self.generation == self.disk.processGeneration }
 
-    static func deviceFault(_ call: String, _ path: String) -> FileFault {
+    static func deviceError(_ call: String, _ path: String) -> FileError {
         .system(call: call, path: path, errno: 5)  // EIO
     }
 
-    package func open(_ path: String, _ mode: FileMode) throws(FileFault) -> any File {
+    package func open(_ path: String, _ mode: FileMode) throws(FileError) -> any File {
         let entry = self.disk.tree.entry(path)
         let makes = entry == nil && (mode == .create || mode == .openOrCreate)
         try self.begin(makes ? .nameChange : .metadata, "open", path)
@@ -56,7 +56,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return SimulatedFile(self, self.disk, file, path: path, isReadOnly: mode == .read)
     }
 
-    private func make(_ path: String) throws(FileFault) -> DiskFile {
+    private func make(_ path: String) throws(FileError) -> DiskFile {
         guard let (directory, name) = self.disk.tree.parent(of: path) else {
             throw .notFound(path: path)
         }
@@ -67,7 +67,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return file
     }
 
-    package func list(_ directory: String) throws(FileFault) -> [String] {
+    package func list(_ directory: String) throws(FileError) -> [String] {
         try self.begin(.metadata, "list", directory)
         guard let found = self.disk.tree.directory(directory) else {
             throw .notFound(path: directory)
@@ -75,7 +75,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         return found.names.keys.sorted()
     }
 
-    package func status(_ path: String) throws(FileFault) -> FileStatus? {
+    package func status(_ path: String) throws(FileError) -> FileStatus? {
         try self.begin(.metadata, "stat", path)
         switch self.disk.tree.entry(path) {
         case nil: return nil
@@ -91,11 +91,11 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
     }
 
     /// The simulated disk knows files and directories only.
-    package func kind(_ path: String) throws(FileFault) -> FileKind? {
+    package func kind(_ path: String) throws(FileError) -> FileKind? {
         try self.status(path).map { $0.isDirectory ? .directory : .file }
     }
 
-    package func makeDirectory(_ path: String) throws(FileFault) {
+    package func makeDirectory(_ path: String) throws(FileError) {
         try self.begin(.nameChange, "mkdir", path)
         var directory = self.disk.tree.root
         for name in DiskTree.components(path) {
@@ -110,7 +110,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         }
     }
 
-    package func rename(_ from: String, to: String) throws(FileFault) {
+    package func rename(_ from: String, to: String) throws(FileError) {
         try self.begin(.nameChange, "rename", from)
         guard let source = self.disk.tree.parent(of: from),
             let entry = source.directory.names[source.name]
@@ -130,7 +130,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
             source.name, in: source.directory, to: target.name, in: target.directory)
     }
 
-    package func remove(_ path: String) throws(FileFault) {
+    package func remove(_ path: String) throws(FileError) {
         try self.begin(.nameChange, "unlink", path)
         guard let (directory, name) = self.disk.tree.parent(of: path),
             let entry = directory.names[name]
@@ -141,26 +141,26 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
         self.disk.tree.setName(name, in: directory, to: nil)
     }
 
-    package func removeTree(_ path: String) throws(FileFault) {
+    package func removeTree(_ path: String) throws(FileError) {
         try self.begin(.nameChange, "removeTree", path)
         guard let (directory, name) = self.disk.tree.parent(of: path) else { return }
         self.disk.tree.removeTree(name, in: directory)
     }
 
-    package func syncDirectory(_ path: String) throws(FileFault) {
+    package func syncDirectory(_ path: String) throws(FileError) {
         try self.begin(.sync(sizeBytes: 0), "fsync", path)
         guard let directory = self.disk.tree.directory(path) else { throw .notFound(path: path) }
-        if self.disk.drawSyncFailure() { throw Self.deviceFault("fsync", path) }
+        if self.disk.drawSyncFailure() { throw Self.deviceError("fsync", path) }
         self.disk.tree.sync(directory)
     }
 
-    package func makeExecutable(_ path: String) throws(FileFault) {
+    package func makeExecutable(_ path: String) throws(FileError) {
         try self.begin(.metadata, "chmod", path)
         guard let file = self.disk.tree.file(path) else { throw .notFound(path: path) }
         file.isExecutable = true
     }
 
-    package func setModified(_ path: String, to time: Timestamp) throws(FileFault) {
+    package func setModified(_ path: String, to time: Timestamp) throws(FileError) {
         try self.begin(.metadata, "utimens", path)
         guard let file = self.disk.tree.file(path) else { throw .notFound(path: path) }
         file.modified = time
@@ -168,7 +168,7 @@ package final class SimulatedFileSystem: FileSystem, @unchecked Sendable {
 
     package func space(
         _ path: String
-    ) throws(FileFault) -> (totalBytes: UInt64, freeBytes: UInt64) {
+    ) throws(FileError) -> (totalBytes: UInt64, freeBytes: UInt64) {
         try self.begin(.metadata, "statvfs", path)
         return (self.disk.sizeBytes, self.disk.freeBytes)
     }

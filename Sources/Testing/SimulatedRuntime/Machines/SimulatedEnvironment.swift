@@ -82,19 +82,19 @@ package final class SimulatedEnvironment: Environment, @unchecked Sendable {
 
     package func connect(
         to address: SocketAddress, on loop: any EventLoop, deadline: Instant
-    ) async throws(StreamFault) -> any ByteStream {
+    ) async throws(StreamError) -> any ByteStream {
         self.simulator.confine()
         let attempt = ConnectAttempt(
             self.simulator.network, from: self, to: address, on: self.own(loop),
             deadline: self.time(ofReading: deadline))
-        let result: Result<StreamEnd, StreamFault> =
+        let result: Result<StreamEnd, StreamError> =
             await withUnsafeContinuation { attempt.begin($0) }
         return SimulatedStream(try result.get())
     }
 
     package func listen(
         on address: SocketAddress, loop: any EventLoop
-    ) throws(StreamFault) -> any Listener {
+    ) throws(StreamError) -> any Listener {
         self.simulator.confine()
         return SimulatedListener(
             try self.simulator.network.listen(on: address, for: self, loop: self.own(loop)))

@@ -20,8 +20,8 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     package func secure(
         _ stream: any ByteStream, as role: ChannelRole, deadline: Instant
-    ) async throws(StreamFault) -> any SecureChannel {
-        do throws(StreamFault) {
+    ) async throws(StreamError) -> any SecureChannel {
+        do throws(StreamError) {
             let peer =
                 switch role {
                 case .server: try await self.answer(stream, deadline)
@@ -38,7 +38,7 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     private func introduce(
         _ stream: any ByteStream, _ role: ChannelRole, _ deadline: Instant
-    ) async throws(StreamFault) -> PeerIdentity {
+    ) async throws(StreamError) -> PeerIdentity {
         try await stream.write(self.hello.encoded, by: deadline)
         let answer = try await Self.receive(stream, deadline)
         switch role {
@@ -58,7 +58,7 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     private func answer(
         _ stream: any ByteStream, _ deadline: Instant
-    ) async throws(StreamFault) -> PeerIdentity {
+    ) async throws(StreamError) -> PeerIdentity {
         let client = try await Self.receive(stream, deadline)
         if self.requiresNode {
             guard case .node(_, let cluster) = client.identity, self.isOwn(cluster) else {
@@ -78,31 +78,31 @@ package struct ClearChannelSecurity: ChannelSecurity {
 
     private static func receive(
         _ stream: any ByteStream, _ deadline: Instant
-    ) async throws(StreamFault) -> ClearHello {
+    ) async throws(StreamError) -> ClearHello {
         let prefix = try await Self.read(ClearHello.prefixBytes, from: stream, deadline)
-        let count = try Self.parsed { () throws(FormatFault) in
+        let count = try Self.parsed { () throws(FormatError) in
             try ClearHello.bodyBytes(prefix: prefix)
         }
         let body = try await Self.read(count, from: stream, deadline)
-        return try Self.parsed { () throws(FormatFault) in try ClearHello(body: body) }
+        return try Self.parsed { () throws(FormatError) in try ClearHello(body: body) }
     }
 
     private static func parsed<Value>(
-        _ parse: () throws(FormatFault) -> Value
-    ) throws(StreamFault) -> Value {
-        do throws(FormatFault) { return try parse() } catch {
+        _ parse: () throws(FormatError) -> Value
+    ) throws(StreamError) -> Value {
+        do throws(FormatError) { return try parse() } catch {
             throw .insecure("no hello: \(error)")
         }
     }
 
     private static func read(
         _ count: Int, from stream: any ByteStream, _ deadline: Instant
-    ) async throws(StreamFault) -> [UInt8] {
+    ) async throws(StreamError) -> [UInt8] {
         var bytes: [UInt8] = []
         while bytes.count < count {
             var part = [UInt8](repeating: 0, count: count - bytes.count)
-            let result: Result<Int?, StreamFault> = part.withUnsafeMutableBytes { buffer in
-                do throws(StreamFault) { return .success(try stream.readNow(into: buffer)) } catch {
+            let result: Result<Int?, StreamError> = part.withUnsafeMutableBytes { buffer in
+                do throws(StreamError) { return .success(try stream.readNow(into: buffer)) } catch {
                     return .failure(error)
                 }
             }
@@ -129,19 +129,19 @@ package final class ClearChannel: SecureChannel {
         self.peer = peer
     }
 
-    package func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    package func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         try self.stream.readNow(into: buffer)
     }
 
-    package func readable(by deadline: Instant) async throws(StreamFault) {
+    package func readable(by deadline: Instant) async throws(StreamError) {
         try await self.stream.readable(by: deadline)
     }
 
-    package func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    package func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         try self.stream.writeNow(buffers)
     }
 
-    package func writable(by deadline: Instant) async throws(StreamFault) {
+    package func writable(by deadline: Instant) async throws(StreamError) {
         try await self.stream.writable(by: deadline)
     }
 

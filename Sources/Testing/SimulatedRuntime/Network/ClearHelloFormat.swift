@@ -41,7 +41,7 @@ struct ClearHello: Equatable {
     }
 
     /// The length of the body after this prefix.
-    static func bodyBytes(prefix: [UInt8]) throws(FormatFault) -> Int {
+    static func bodyBytes(prefix: [UInt8]) throws(FormatError) -> Int {
         var reader = ByteReader(prefix)
         let count = Int(try reader.read(UInt16.self))
         guard count <= Self.bodyLimitBytes else {
@@ -50,7 +50,7 @@ struct ClearHello: Equatable {
         return count
     }
 
-    init(body: [UInt8]) throws(FormatFault) {
+    init(body: [UInt8]) throws(FormatError) {
         guard body.count >= 4 else { throw .truncated(offset: body.count) }
         let computed = CRC32C.of(body[..<(body.count - 4)])
         var trailer = ByteReader(body[(body.count - 4)...])
@@ -73,7 +73,7 @@ struct ClearHello: Equatable {
         }
         self.hostNames = try reader.readArray(
             field: "host names", limit: Self.hostNameLimit
-        ) { reader throws(FormatFault) in
+        ) { reader throws(FormatError) in
             try reader.readString(field: "host name", limit: 255)
         }
         try reader.finish()

@@ -9,7 +9,7 @@ final class ConnectAttempt {
     private let address: SocketAddress
     private let loop: SimulatedLoop
     private let deadline: Instant
-    private var continuation: UnsafeContinuation<Result<StreamEnd, StreamFault>, Never>?
+    private var continuation: UnsafeContinuation<Result<StreamEnd, StreamError>, Never>?
     private var deadlineTicket: TimerQueue.Ticket?
     private var pause = Duration.seconds(1)
 
@@ -26,7 +26,7 @@ final class ConnectAttempt {
 
     private var simulator: Simulator { self.network.simulator }
 
-    func begin(_ continuation: UnsafeContinuation<Result<StreamEnd, StreamFault>, Never>) {
+    func begin(_ continuation: UnsafeContinuation<Result<StreamEnd, StreamError>, Never>) {
         self.continuation = continuation
         guard let target = self.network.machine(self.address.host, from: self.process.node) else {
             // EHOSTUNREACH
@@ -40,7 +40,7 @@ final class ConnectAttempt {
         self.send(to: target)
     }
 
-    private func finish(_ result: Result<StreamEnd, StreamFault>) {
+    private func finish(_ result: Result<StreamEnd, StreamError>) {
         if let deadlineTicket { self.simulator.cancel(deadlineTicket) }
         let continuation = self.continuation.take()
         continuation?.resume(returning: result)

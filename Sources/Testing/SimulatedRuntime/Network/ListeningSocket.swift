@@ -24,7 +24,7 @@ final class ListeningSocket: @unchecked Sendable {
         self.address = address
     }
 
-    func accept() async throws(StreamFault) -> StreamEnd {
+    func accept() async throws(StreamError) -> StreamEnd {
         self.network.simulator.confine()
         let stream = await withUnsafeContinuation {
             (acceptor: UnsafeContinuation<StreamEnd?, Never>) in

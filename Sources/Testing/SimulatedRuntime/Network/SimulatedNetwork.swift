@@ -203,7 +203,7 @@ extension SimulatedNetwork {
 extension SimulatedNetwork {
     func listen(
         on address: SocketAddress, for process: SimulatedEnvironment, loop: SimulatedLoop
-    ) throws(StreamFault) -> ListeningSocket {
+    ) throws(StreamError) -> ListeningSocket {
         let node = process.node
         let isOwn =
             ["0.0.0.0", "::", node.host].contains(address.host)

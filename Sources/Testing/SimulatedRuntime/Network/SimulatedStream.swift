@@ -10,19 +10,19 @@ final class SimulatedStream: ByteStream {
 
     deinit { self.end.dropped() }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         try self.end.readNow(into: buffer)
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         try await self.end.readable(by: deadline)
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         try self.end.writeNow(buffers)
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         try await self.end.writable(by: deadline)
     }
 
@@ -40,7 +40,7 @@ final class SimulatedListener: Listener {
 
     deinit { self.socket.dropped() }
 
-    func accept() async throws(StreamFault) -> any ByteStream {
+    func accept() async throws(StreamError) -> any ByteStream {
         SimulatedStream(try await self.socket.accept())
     }
 

@@ -31,7 +31,7 @@ final class StreamEnd: @unchecked Sendable {
     private var writer: Waiter?
 
     private struct Waiter {
-        let continuation: UnsafeContinuation<StreamFault?, Never>
+        let continuation: UnsafeContinuation<StreamError?, Never>
         /// Nil for a task that waits without a limit.
         let ticket: TimerQueue.Ticket?
     }
@@ -50,7 +50,7 @@ final class StreamEnd: @unchecked Sendable {
         outgoing.roomMade = { [weak self] in self?.wakeWriter() }
     }
 
-    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamFault) -> Int? {
+    func readNow(into buffer: UnsafeMutableRawBufferPointer) throws(StreamError) -> Int? {
         self.network.simulator.confine()
         invariant(!buffer.isEmpty, "a read asks for something, as 0 means the end")
         if self.state == .closed { throw .closed }
@@ -65,10 +65,10 @@ final class StreamEnd: @unchecked Sendable {
         return self.hasPeerEnded ? 0 : nil
     }
 
-    func readable(by deadline: Instant) async throws(StreamFault) {
+    func readable(by deadline: Instant) async throws(StreamError) {
         self.network.simulator.confine()
         let fault = await withUnsafeContinuation {
-            (continuation: UnsafeContinuation<StreamFault?, Never>) in
+            (continuation: UnsafeContinuation<StreamError?, Never>) in
             // Looked at only here: a task may pass through the run queue on its way to suspension.
             if self.state == .closed { return continuation.resume(returning: .closed) }
             if self.state != .open || self.hasPeerEnded || !self.received.isEmpty {
@@ -80,7 +80,7 @@ final class StreamEnd: @unchecked Sendable {
         if let fault { throw fault }
     }
 
-    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamFault) -> Int {
+    func writeNow(_ buffers: [UnsafeRawBufferPointer]) throws(StreamError) -> Int {
         self.network.simulator.confine()
         switch self.state {
         case .open: break
@@ -103,10 +103,10 @@ final class StreamEnd: @unchecked Sendable {
         return count
     }
 
-    func writable(by deadline: Instant) async throws(StreamFault) {
+    func writable(by deadline: Instant) async throws(StreamError) {
         self.network.simulator.confine()
         let fault = await withUnsafeContinuation {
-            (continuation: UnsafeContinuation<StreamFault?, Never>) in
+            (continuation: UnsafeContinuation<StreamError?, Never>) in
             // Looked at only here: a task may pass through the run queue on its way to suspension.
             if self.state == .closed { return continuation.resume(returning: .closed) }
             if self.state != .open || self.hasFinishedWriting || self.outgoing.roomBytes > 0 {
@@ -176,7 +176,7 @@ extension StreamEnd {
             self.incoming.confirm(self.received.count)
             self.received = ReceivedBytes()
         }
-        let fault: StreamFault? = state == .closed ? .closed : nil
+        let fault: StreamError? = state == .closed ? .closed : nil
         self.wakeReader(fault)
         self.wakeWriter(fault)
     }
@@ -211,8 +211,8 @@ extension StreamEnd {
     }
 
     private func waiter(
-        _ continuation: UnsafeContinuation<StreamFault?, Never>, by deadline: Instant,
-        _ wake: @escaping (StreamFault?) -> Void
+        _ continuation: UnsafeContinuation<StreamError?, Never>, by deadline: Instant,
+        _ wake: @escaping (StreamError?) -> Void
     ) -> Waiter {
         let due = self.process.time(ofReading: deadline)
         guard due < Simulator.never else { return Waiter(continuation: continuation, ticket: nil) }
@@ -222,13 +222,13 @@ extension StreamEnd {
         return Waiter(continuation: continuation, ticket: ticket)
     }
 
-    private func wakeReader(_ fault: StreamFault? = nil) {
+    private func wakeReader(_ fault: StreamError? = nil) {
         guard let waiter = self.reader.take() else { return }
         if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
         waiter.continuation.resume(returning: fault)
     }
 
-    private func wakeWriter(_ fault: StreamFault? = nil) {
+    private func wakeWriter(_ fault: StreamError? = nil) {
         guard let waiter = self.writer.take() else { return }
         if let ticket = waiter.ticket { self.network.simulator.cancel(ticket) }
         waiter.continuation.resume(returning: fault)

@@ -28,7 +28,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
             options.families, isLogged: options.isLogged, generation: files.generation)
     }
 
-    package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreFault) {
+    package func write(_ batch: WriteBatch, _ durability: WriteDurability) throws(StoreError) {
         try batch.check(durability, for: self.options)
         try self.begin(.batch(sizeBytes: batch.sizeBytes))
         try self.beginChange()
@@ -43,7 +43,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         if durability == .synced { try self.sync(sizeBytes: batch.sizeBytes) }
     }
 
-    private func sync(sizeBytes: Int) throws(StoreFault) {
+    private func sync(sizeBytes: Int) throws(StoreError) {
         try self.begin(.sync(sizeBytes: sizeBytes))
         if self.files.disk.drawSyncFailure() {
             self.isBroken = true
@@ -52,7 +52,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         self.medium.makeDurable()
     }
 
-    package func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let position = try self.position(of: family)
         try self.beginRead()
         return self.medium.current[position].map[key]
@@ -67,7 +67,7 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
         return value.map { .found($0) } ?? .absent
     }
 
-    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    package func getDurable(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         let position = try self.position(of: family)
         try self.beginRead()
         return self.medium.durable[position].map[key]
@@ -83,21 +83,21 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
             self, self.options, self.positions.map { self.medium.current[$0].map })
     }
 
-    package func flush() throws(StoreFault) {
+    package func flush() throws(StoreError) {
         try self.begin(.write(sizeBytes: 0))
         try self.beginChange()
         try self.sync(sizeBytes: Int(clamping: self.medium.sizeBytes))
     }
 
     /// Deleted pairs take no space here.
-    package func reclaim() throws(StoreFault) {}
+    package func reclaim() throws(StoreError) {}
 
-    package func checkpoint(into directory: String) throws(StoreFault) {
+    package func checkpoint(into directory: String) throws(StoreError) {
         try self.flush()
-        do throws(FileFault) {
+        do throws(FileError) {
             try self.files.writeStoreCheckpoint(self.medium.contents, in: directory)
         } catch {
-            throw StoreFault(error)
+            throw StoreError(error)
         }
     }
 
@@ -119,14 +119,14 @@ package final class SimulatedStore: OrderedStore, @unchecked Sendable {
 
 extension SimulatedStore {
     /// What every blocking call begins with; nothing may happen when the process is dead.
-    func begin(_ operation: SimulatedDisk.Operation) throws(StoreFault) {
+    func begin(_ operation: SimulatedDisk.Operation) throws(StoreError) {
         if self.isClosed { throw .usedAfterClose }
         guard self.files.beginStoreOperation(operation) else {
             throw .device("the machine has failed")
         }
     }
 
-    func beginRead() throws(StoreFault) {
+    func beginRead() throws(StoreError) {
         try self.begin(.read(sizeBytes: Self.blockBytes))
         let disk = self.files.disk
         if disk.generator.chance(disk.conditions.readFailureProbability) {
@@ -135,13 +135,13 @@ extension SimulatedStore {
     }
 
     /// A store that has failed once refuses every later change.
-    private func beginChange() throws(StoreFault) {
+    private func beginChange() throws(StoreError) {
         let disk = self.files.disk
         if disk.generator.chance(disk.conditions.writeFailureProbability) { self.isBroken = true }
         if self.isBroken { throw .device("a write failed (EIO)") }
     }
 
-    private func position(of family: Family) throws(StoreFault) -> Int {
+    private func position(of family: Family) throws(StoreError) -> Int {
         try self.options.check(family)
         return self.positions[family.index]
     }
@@ -164,14 +164,14 @@ private final class SimulatedSnapshot: OrderedSnapshot, @unchecked Sendable {
 
     deinit { self.store.views -= 1 }
 
-    func get(_ family: Family, _ key: [UInt8]) throws(StoreFault) -> [UInt8]? {
+    func get(_ family: Family, _ key: [UInt8]) throws(StoreError) -> [UInt8]? {
         try self.options.check(family)
         try self.store.beginRead()
         return self.maps[family.index][key]
     }
 
     func scan(_ family: Family, _ range: KeyRange) -> any OrderedCursor {
-        do throws(StoreFault) {
+        do throws(StoreError) {
             try self.options.check(family)
             return SimulatedCursor(self.store, .init(over: self.maps[family.index], in: range))
         } catch {
@@ -186,11 +186,11 @@ private final class SimulatedCursor: OrderedCursor {
     private static let pairsPerRead = 64
 
     private let store: SimulatedStore
-    private let fault: StoreFault?
+    private let fault: StoreError?
     private var walk: OrderedMap<[UInt8]>.Walk
     private var pairsUntilRead = 0
 
-    init(_ store: SimulatedStore, _ walk: OrderedMap<[UInt8]>.Walk, _ fault: StoreFault? = nil) {
+    init(_ store: SimulatedStore, _ walk: OrderedMap<[UInt8]>.Walk, _ fault: StoreError? = nil) {
         self.store = store
         self.walk = walk
         self.fault = fault
@@ -199,7 +199,7 @@ private final class SimulatedCursor: OrderedCursor {
 
     deinit { self.store.views -= 1 }
 
-    func next() throws(StoreFault) -> KeyValue? {
+    func next() throws(StoreError) -> KeyValue? {
         if let fault { throw fault }
         if self.pairsUntilRead == 0 {
             self.pairsUntilRead = Self.pairsPerRead

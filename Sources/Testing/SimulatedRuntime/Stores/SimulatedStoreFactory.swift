@@ -11,7 +11,7 @@ package struct SimulatedStoreFactory: StoreFactory {
 
     package func open(
         _ directory: String, _ options: StoreOptions
-    ) throws(StoreFault) -> any OrderedStore {
+    ) throws(StoreError) -> any OrderedStore {
         try options.check()
         let medium = try self.medium(in: directory)
         if medium.holderGeneration == self.files.generation {
@@ -21,7 +21,7 @@ package struct SimulatedStoreFactory: StoreFactory {
     }
 
     /// The store that rests in the directory, one read from a checkpoint's files, or a new one.
-    private func medium(in directory: String) throws(StoreFault) -> StoreMedium {
+    private func medium(in directory: String) throws(StoreError) -> StoreMedium {
         let hadMarker = try self.prepare(directory)
         guard let place = self.files.disk.tree.directory(directory) else {
             throw .device("\(directory) is gone")
@@ -43,8 +43,8 @@ package struct SimulatedStoreFactory: StoreFactory {
     }
 
     /// Makes the directory and its marker where they are missing; says whether the marker was.
-    private func prepare(_ directory: String) throws(StoreFault) -> Bool {
-        do throws(FileFault) {
+    private func prepare(_ directory: String) throws(StoreError) -> Bool {
+        do throws(FileError) {
             try self.files.makeDirectory(directory)
             if try self.files.status("\(directory)/\(StoreFormat.markerName)") != nil {
                 return true
@@ -52,21 +52,21 @@ package struct SimulatedStoreFactory: StoreFactory {
             try self.files.writeStoreMarker(in: directory)
             return false
         } catch {
-            throw StoreFault(error)
+            throw StoreError(error)
         }
     }
 
     /// The pairs of a checkpoint's files; nil where the directory is not from a checkpoint.
-    private func contents(of directory: String) throws(StoreFault) -> StoreContents? {
+    private func contents(of directory: String) throws(StoreError) -> StoreContents? {
         let path = "\(directory)/\(StoreFormat.pairsName)"
         let bytes: [UInt8]
-        do throws(FileFault) {
+        do throws(FileError) {
             if try self.files.status(path) == nil { return nil }
             bytes = try self.files.contents(of: path, limit: .max)
         } catch {
-            throw StoreFault(error)
+            throw StoreError(error)
         }
-        do throws(FormatFault) {
+        do throws(FormatError) {
             return try StoreFormat.decode(bytes)
         } catch {
             throw .corrupt("\(path): \(error)")

@@ -42,7 +42,7 @@ enum StoreFormat {
         return writer.bytes
     }
 
-    static func decode(_ bytes: [UInt8]) throws(FormatFault) -> StoreContents {
+    static func decode(_ bytes: [UInt8]) throws(FormatError) -> StoreContents {
         guard bytes.count >= 4 else { throw .truncated(offset: bytes.count) }
         var trailer = ByteReader(bytes[(bytes.count - 4)...])
         let recorded: UInt32 = try trailer.read()
@@ -69,7 +69,7 @@ enum StoreFormat {
 
     private static func family(
         _ reader: inout ByteReader
-    ) throws(FormatFault) -> (name: String, pairs: SortedPairs) {
+    ) throws(FormatError) -> (name: String, pairs: SortedPairs) {
         let name = try reader.readString(field: "family", limit: 256)
         let pairCount: UInt64 = try reader.read()
         var pairs = SortedPairs()

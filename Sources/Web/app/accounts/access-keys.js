@@ -1,4 +1,4 @@
-// The card with the person's keys for programs that speak S3.
+// The card with the user's keys for programs that speak S3.
 
 import {accessKeys, createAccessKey, deleteAccessKey} from "../core/accounts.js";
 import {button, element, icon} from "../core/dom.js";

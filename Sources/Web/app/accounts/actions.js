@@ -1,6 +1,6 @@
 // What administrators do with the accounts of others. Each function returns when it is done or was cancelled.
 
-import {addPerson, changePerson, invite, removePerson} from "../core/accounts.js";
+import {addUser, changeUser, invite, removeUser} from "../core/accounts.js";
 import {drivesOf, setQuota as limitDrive} from "../core/cluster.js";
 import {button, element} from "../core/dom.js";
 import {edgeURL} from "../core/edges.js";
@@ -21,22 +21,22 @@ export function commandHint(...commands) {
         ...commands.map(command => element("code", {}, command)));
 }
 
-/** @returns the new person's username, or null */
+/** @returns the new user's username, or null */
 export async function add() {
     const made = await askForm({
-        title: "Invite a person", action: "Invite",
+        title: "Invite a user", action: "Invite",
         content: [
             field("Username", "username", {required: true, minlength: 3, maxlength: 40,
                 pattern: "[a-z0-9\\-]+", autocapitalize: "none", spellcheck: "false",
                 hint: "3 to 40 of a-z, 0-9 and -. It can’t be changed later"}),
             ...profileFields(),
             quotaField(),
-            checkbox("May manage other people", "administrator"),
-            commandHint("holdfast person add NAME", "holdfast person invite NAME"),
+            checkbox("May manage other users", "administrator"),
+            commandHint("holdfast user add NAME", "holdfast user invite NAME"),
         ],
         save: async ({username, display_name: name, email, quota, administrator}) => ({
             username,
-            invitation: await addPerson({
+            invitation: await addUser({
                 username, display_name: name.trim() || null, email: email.trim() || null,
                 quota_bytes: bytesOf(quota), administrator: administrator === "on",
             }),
@@ -46,8 +46,8 @@ export async function add() {
     return made?.username ?? null;
 }
 
-export async function resetPassword(person) {
-    const answer = await ask(`Reset the password of ${person.username}?`,
+export async function resetPassword(user) {
+    const answer = await ask(`Reset the password of ${user.username}?`,
         element("p", {}, "Their password and access keys stop working, and their devices are signed out. "
             + "They choose a new password with an invitation that you send them. "
             + "The reset appears in their activity log."), [
@@ -56,9 +56,9 @@ export async function resetPassword(person) {
         ]);
     if (answer !== "reset") return;
     try {
-        await showInvitation(person, await invite(person));
+        await showInvitation(user, await invite(user));
     } catch (error) {
-        report(error, `The password of ${person.username} stays`);
+        report(error, `The password of ${user.username} stays`);
     }
 }
 
@@ -77,7 +77,7 @@ function showInvitation({username}, {path, lifetime_seconds: seconds}) {
     return opened.finished;
 }
 
-/** Asks how much the files of a person's drive, or of a team's, may take. */
+/** Asks how much the files of a user's drive, or of a team's, may take. */
 export async function setQuota({name, quota_bytes: quota}) {
     await askForm({
         title: `Space of ${name}`, action: "Save",
@@ -91,7 +91,7 @@ export async function setQuota({name, quota_bytes: quota}) {
     });
 }
 
-/** The same for a person, whose drive has their name. */
+/** The same for a user, whose drive has their name. */
 export async function setQuotaOf({username}) {
     try {
         const drive = (await drivesOf(username)).find(({name}) => name === username);
@@ -109,21 +109,21 @@ export function describeUse({file_bytes: used, quota_bytes: quota}) {
  * @param changes of the API, such as `{disabled: true}`
  * @param question `{title, text, answer}`, which comes first; null for what does no harm
  */
-export async function change(person, changes, outcome, question = null) {
+export async function change(user, changes, outcome, question = null) {
     const answer = question && await ask(question.title, element("p", {}, question.text), [
         {text: "Cancel", outcome: null},
         {text: question.answer, outcome: "change", kind: "primary danger"},
     ]);
     if (question && answer !== "change") return;
     try {
-        await changePerson(person, changes);
-        notify(`${person.username} ${outcome}`);
+        await changeUser(user, changes);
+        notify(`${user.username} ${outcome}`);
     } catch (error) {
-        report(error, `The account of ${person.username} stays as it is`);
+        report(error, `The account of ${user.username} stays as it is`);
     }
 }
 
-/** Asks who gets the files of a person or a team. */
+/** Asks who gets the files of a user or a team. */
 export function heirField(label, names) {
     const heirs = names.map(name => ({key: name, title: name}));
     const others = [{key: "", title: "Choose"}, ...heirs, {key: "nobody", title: "Nobody: delete all files"}];
@@ -131,17 +131,17 @@ export function heirField(label, names) {
 }
 
 /** @param others who may get the drive */
-export async function remove(person, others) {
+export async function remove(user, others) {
     await askForm({
-        title: `Remove ${person.username} for good?`, action: "Remove", kind: "primary danger",
+        title: `Remove ${user.username} for good?`, action: "Remove", kind: "primary danger",
         content: [
             element("p", {}, "Their name is never given out again. Nobody can undo this."),
             heirField("Who gets their files?", others.map(({username}) => username)),
         ],
         save: async ({heir}) => {
-            await removePerson(person, heir);
-            notify(heir === "nobody" ? `${person.username} is removed, with all files`
-                : `${person.username} is removed. ${heir} finds the files in “Shared with me”`);
+            await removeUser(user, heir);
+            notify(heir === "nobody" ? `${user.username} is removed, with all files`
+                : `${user.username} is removed. ${heir} finds the files in “Shared with me”`);
             return true;
         },
     });

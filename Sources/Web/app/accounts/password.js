@@ -1,4 +1,4 @@
-// Changes and confirms the password of the person who is signed in.
+// Changes and confirms the password of the user who is signed in.
 
 import {element} from "../core/dom.js";
 import {changePassword, hasSecondFactor, reauthenticate} from "../core/session.js";

@@ -1,11 +1,11 @@
-// Lets people change how others see them.
+// Lets users change how others see them.
 
 import {changeProfile} from "../core/session.js";
 import {askForm} from "../parts/dialog.js";
 import {field} from "../parts/form.js";
 import {notify} from "../parts/notices.js";
 
-/** The same fields for the person and for administrators. */
+/** The same fields for the user and for administrators. */
 export function profileFields({display_name: name = "", email = ""} = {}) {
     return [
         field("Name", "display_name", {maxlength: 60, value: name, hint: "Optional"}),
@@ -15,9 +15,9 @@ export function profileFields({display_name: name = "", email = ""} = {}) {
 }
 
 /** @returns whether it was changed */
-export async function askForProfile(person) {
+export async function askForProfile(user) {
     const changed = await askForm({
-        title: "Your profile", action: "Save", content: profileFields(person),
+        title: "Your profile", action: "Save", content: profileFields(user),
         save: ({display_name: name, email}) => changeProfile({display_name: name.trim(), email: email.trim()}),
     });
     if (changed) notify("Your profile is changed");

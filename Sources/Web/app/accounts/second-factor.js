@@ -1,4 +1,4 @@
-// The card with the second factor: codes from an app, which the person needs besides the password.
+// The card with the second factor: codes from an app, which the user needs besides the password.
 
 import {proposeSecondFactor, hasSecondFactor, removeSecondFactor, setSecondFactor} from "../core/session.js";
 import {button, element} from "../core/dom.js";

@@ -30,8 +30,8 @@ export function create() {
     });
 }
 
-/** @param people who can be added, as the API describes them */
-export async function changeMembers(team, people) {
+/** @param users who can be added, as the API describes them */
+export async function changeMembers(team, users) {
     const load = async () => {
         try {
             const {members} = (await teams()).find(({name}) => name === team.name);
@@ -46,7 +46,7 @@ export async function changeMembers(team, people) {
         set: (name, role) => setMember(team, name, role),
         remove: name => removeMember(team, name),
     });
-    list.suggest(people.map(({username: name, display_name: displayName}) => ({name, displayName})));
+    list.suggest(users.map(({username: name, display_name: displayName}) => ({name, displayName})));
     const hint = element("p", {class: "hint"},
         "Roles hold for the team’s drive, and for what is shared with the team.");
     const opened = openDialog({title: `Members of ${team.name}`, kind: "sharing", content: [list.element, hint]});
@@ -79,7 +79,7 @@ export async function changeDrives(team) {
     await opened.finished;
 }
 
-/** @param heirs the names of people and teams who may get the files */
+/** @param heirs the names of users and teams who may get the files */
 export async function remove(team, heirs) {
     await askForm({
         title: `Remove the team ${team.name} for good?`, action: "Remove", kind: "primary danger",

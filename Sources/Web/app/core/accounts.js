@@ -2,27 +2,27 @@
 
 import {send} from "./api.js";
 
-export function allPeople() {
-    return send("GET", "people").then(answer => answer.people);
+export function allUsers() {
+    return send("GET", "users").then(answer => answer.users);
 }
 
 /** @returns the invitation, as the API describes it */
-export function addPerson(person) {
-    return send("POST", "people", {body: person}).then(answer => answer.invitation);
+export function addUser(user) {
+    return send("POST", "users", {body: user}).then(answer => answer.invitation);
 }
 
-export function changePerson({username}, changes) {
-    return send("PATCH", `people/${username}`, {body: changes});
+export function changeUser({username}, changes) {
+    return send("PATCH", `users/${username}`, {body: changes});
 }
 
-/** Ends the person's password and sessions. */
+/** Ends the user's password and sessions. */
 export function invite({username}) {
-    return send("POST", `people/${username}/invitation`);
+    return send("POST", `users/${username}/invitation`);
 }
 
 /** @param heir the name of who gets the drive, or `nobody`: then it is deleted */
-export function removePerson({username}, heir) {
-    return send("DELETE", `people/${username}`, {query: {heir}});
+export function removeUser({username}, heir) {
+    return send("DELETE", `users/${username}`, {query: {heir}});
 }
 
 export function accessKeys() {

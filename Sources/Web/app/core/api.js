@@ -4,7 +4,7 @@ import {takeEarlyAnswer} from "./early-answers.js";
 import {atEdge, checkEdge} from "./edges.js";
 import {queryText} from "./queries.js";
 
-/** Why a request failed, in words for people. */
+/** Why a request failed, in words for users. */
 export class Problem extends Error {
     constructor(status, {detail, type = "", field} = {}, retryAfterSeconds = null) {
         super(detail);

@@ -1,4 +1,4 @@
-// Tells the views what changes in the person's drive or in a shared folder, from wherever it was changed.
+// Tells the views what changes in the user's drive or in a shared folder, from wherever it was changed.
 //
 // One tab reads the changes and tells the others: the one that holds the lock. When it closes, the next tab gets
 // the lock and goes on from the same cursor. Notifications say when there is something to read. Without them the
@@ -14,7 +14,7 @@ const answerLimitMilliseconds = {least: 4_000, most: 30_000};
 const repeatPauseMilliseconds = 3_000;
 
 /**
- * Dispatches `changes` with `{reset, changes}`, as the API describes them, `role` when the person may do more or less
+ * Dispatches `changes` with `{reset, changes}`, as the API describes them, `role` when the user may do more or less
  * than before, and `connection` with whether the server answers.
  */
 export class ChangeFeed extends EventTarget {
@@ -28,19 +28,19 @@ export class ChangeFeed extends EventTarget {
     #id;
     #channel;
     #cursor = null;
-    /** What the person may do in the folder; null until the server has said it. */
+    /** What the user may do in the folder; null until the server has said it. */
     #role = null;
     /** Whether changes may have come before the cursor that this tab takes next. */
     #mayHaveMissed = false;
     #ending = new AbortController();
 
-    /** @param folder one that somebody shares; by default the person's drive */
-    constructor(person, notifications, folder = null) {
+    /** @param folder one that somebody shares; by default the user's drive */
+    constructor(user, notifications, folder = null) {
         super();
         this.#notifications = notifications;
-        this.#id = folder?.id ?? person.drive.id;
+        this.#id = folder?.id ?? user.drive.id;
         this.#folder = folder?.id;
-        this.#name = ["holdfast-changes", person.username, folder?.id].filter(Boolean).join("-");
+        this.#name = ["holdfast-changes", user.username, folder?.id].filter(Boolean).join("-");
         this.#channel = new BroadcastChannel(this.#name);
         this.#channel.onmessage = ({data}) => this.#hear(data);
     }

@@ -6,7 +6,7 @@ export function cluster(options) {
     return send("GET", "cluster", options);
 }
 
-/** All drives of a person or a team, with their use of space. */
+/** All drives of a user or a team, with their use of space. */
 export function drivesOf(owner) {
     return send("GET", "drives", {query: {owner}}).then(answer => answer.drives);
 }
@@ -16,7 +16,7 @@ export function setQuota(drive, bytes) {
     return send("PATCH", `drives/${drive}`, {body: {quota_bytes: bytes}});
 }
 
-/** What people did in a drive, in `entries`, the latest first. */
+/** What users did in a drive, in `entries`, the latest first. */
 export function audit(drive, cursor) {
     return send("GET", "audit", {query: {drive, cursor}});
 }

@@ -11,7 +11,7 @@ const pageOfTrash = 1_000;
 /** The server may go on with long work after it has answered (RFC 7240). */
 const later = {"Prefer": "respond-async"};
 
-/** The person's own drive, and those of teams and others. */
+/** The user's own drive, and those of teams and others. */
 export function drives(options) {
     return send("GET", "drives", options).then(answer => answer.drives);
 }

@@ -1,4 +1,4 @@
-// What people call the places that paths name.
+// What users call the places that paths name.
 //
 // A path begins with the name of a drive, or with the id of the topmost folder that somebody else shares.
 

@@ -1,8 +1,8 @@
-// What this browser knows of the person before the server has said anything.
+// What this browser knows of the user before the server has said anything.
 
 /** All tabs see this key. It saves a request to find out that nobody is signed in. */
-export const personKey = "holdfast.person";
-/** What the server last said of the person. */
+export const userKey = "holdfast.user";
+/** What the server last said of the user. */
 const profileKey = "holdfast.profile";
 /** The names of files that were chosen and not sent, and of those whose upload has begun. */
 export const unsentKey = "holdfast.unsent";
@@ -17,32 +17,32 @@ const markFields = "; Path=/ui/; SameSite=Strict; Max-Age=";
 const markSeconds = 365 * 86_400;
 
 export function mayBeSignedIn() {
-    return localStorage.getItem(personKey) !== null || document.cookie.split("; ").includes(mark);
+    return localStorage.getItem(userKey) !== null || document.cookie.split("; ").includes(mark);
 }
 
-/** The person as they were when this browser was last here; null if somebody may have to sign in. */
-export function rememberedPerson() {
+/** The user as they were when this browser was last here; null if somebody may have to sign in. */
+export function rememberedUser() {
     try {
-        const person = JSON.parse(localStorage.getItem(profileKey));
-        return person?.username === localStorage.getItem(personKey) ? person : null;
+        const user = JSON.parse(localStorage.getItem(profileKey));
+        return user?.username === localStorage.getItem(userKey) ? user : null;
     } catch {
         return null;
     }
 }
 
-export function remember(person) {
-    localStorage.setItem(personKey, person.username);
-    localStorage.setItem(profileKey, JSON.stringify(person));
+export function remember(user) {
+    localStorage.setItem(userKey, user.username);
+    localStorage.setItem(profileKey, JSON.stringify(user));
     document.cookie = mark + markFields + markSeconds;
 }
 
-export function forgetPerson() {
-    localStorage.removeItem(personKey);
+export function forgetUser() {
+    localStorage.removeItem(userKey);
     localStorage.removeItem(profileKey);
     document.cookie = `${mark}${markFields}0`;
 }
 
-/** The next person at this browser must not learn them. They stay if the session only expires. */
+/** The next user at this browser must not learn them. They stay if the session only expires. */
 export function forgetFileNames() {
     localStorage.removeItem(unsentKey);
     localStorage.removeItem(uploadsKey);

@@ -1,4 +1,4 @@
-// What people may do with a file or folder.
+// What users may do with a file or folder.
 
 export const roles = [
     {key: "viewer", title: "Can view"},

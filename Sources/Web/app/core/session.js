@@ -1,30 +1,30 @@
 // Who is signed in. The session itself is in a cookie that scripts can't read.
 
 import {Problem, send, sessionEvents} from "./api.js";
-import {forgetFileNames, personKey, remember} from "./remembered.js";
+import {forgetFileNames, userKey, remember} from "./remembered.js";
 
-/** The person, with their drive; null where the session has ended. */
-export async function currentPerson() {
+/** The user, with their drive; null where the session has ended. */
+export async function currentUser() {
     try {
-        const person = await send("GET", "me");
-        remember(person);
-        return person;
+        const user = await send("GET", "me");
+        remember(user);
+        return user;
     } catch (error) {
         if (error instanceof Problem && error.status === 401) return null;
         throw error;
     }
 }
 
-/** @param code from the person's app; the problem `code-needed` asks for it */
+/** @param code from the user's app; the problem `code-needed` asks for it */
 export async function signIn(username, password, code = null) {
     await send("POST", "sessions", {body: {username, password, code, label: deviceLabel()}});
-    return currentPerson();
+    return currentUser();
 }
 
-/** Sets the password of a person who was invited, and signs them in. */
+/** Sets the password of a user who was invited, and signs them in. */
 export async function acceptInvitation(username, token, password) {
     await send("POST", "invitations", {body: {username, token, password, label: deviceLabel()}});
-    return currentPerson();
+    return currentUser();
 }
 
 /** @param profile `{display_name, email}` */
@@ -43,21 +43,21 @@ export function reauthenticate(password, code = null) {
 }
 
 export function hasSecondFactor() {
-    return send("GET", "me/second-factor").then(answer => answer.enabled);
+    return send("GET", "me/two-factor").then(answer => answer.enabled);
 }
 
 /** @returns `{secret, url}`; apps read the URL from a QR code */
 export function proposeSecondFactor() {
-    return send("POST", "me/second-factor");
+    return send("POST", "me/two-factor");
 }
 
 /** @returns the recovery codes */
 export function setSecondFactor(proof) {
-    return send("PUT", "me/second-factor", {body: proof}).then(answer => answer.recovery_codes);
+    return send("PUT", "me/two-factor", {body: proof}).then(answer => answer.recovery_codes);
 }
 
 export function removeSecondFactor() {
-    return send("DELETE", "me/second-factor");
+    return send("DELETE", "me/two-factor");
 }
 
 export async function signOut() {
@@ -67,13 +67,13 @@ export async function signOut() {
 }
 
 /** Calls back when another tab signs in or out, with the username or null. */
-export function onPersonChanged(callback) {
+export function onUserChanged(callback) {
     addEventListener("storage", event => {
-        if (event.key === personKey && event.newValue !== event.oldValue) callback(event.newValue);
+        if (event.key === userKey && event.newValue !== event.oldValue) callback(event.newValue);
     });
 }
 
-/** What people know the device by in the list of their sessions, such as "Firefox on Windows". */
+/** What users know the device by in the list of their sessions, such as "Firefox on Windows". */
 function deviceLabel() {
     const agent = navigator.userAgent;
     const find = (names, usual) => names.find(([mark]) => agent.includes(mark))?.[1] ?? usual;

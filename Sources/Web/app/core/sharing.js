@@ -18,7 +18,7 @@ export function linksTo(file) {
     return send("GET", `files/${file.id}/links`).then(answer => answer.links);
 }
 
-/** @param options `label`, `role`, `lifetime_seconds`, `password` and `most_downloads`, each of them optional */
+/** @param options `label`, `role`, `lifetime_seconds`, `password` and `max_downloads`, each of them optional */
 export function createLink(file, options) {
     return send("POST", `files/${file.id}/links`, {body: options});
 }

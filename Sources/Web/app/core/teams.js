@@ -2,7 +2,7 @@
 
 import {send} from "./api.js";
 
-/** The person's teams; all teams for administrators. */
+/** The user's teams; all teams for administrators. */
 export function teams() {
     return send("GET", "teams").then(answer => answer.teams);
 }

@@ -1,4 +1,4 @@
-// What people do with files: each action says what it did, and can be undone where that makes sense.
+// What users do with files: each action says what it did, and can be undone where that makes sense.
 
 import * as drive from "../core/drive.js";
 import {downloadURL, pause} from "../core/api.js";

@@ -10,7 +10,7 @@ const ownType = "application/x-holdfast-files";
 
 /**
  * Options: `move(files, folder)`, `upload(source, folder)`, `selected()` returns the selected files, and
- * `folder()` the folder that is shown, or null if the person may not change it.
+ * `folder()` the folder that is shown, or null if the user may not change it.
  */
 export class DragAndDrop {
     #options;

@@ -1,4 +1,4 @@
-// What can be done with some files of a folder, by the person's role: for the toolbar, the menu and the keys.
+// What can be done with some files of a folder, by the user's role: for the toolbar, the menu and the keys.
 
 import {mayChange, mayShare} from "../core/roles.js";
 

@@ -80,7 +80,7 @@ const columns = [
     {key: "modified", title: "Modified", sorts: true, cell: file => element("span",
         {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
     {key: "size", title: "Size", sorts: true, cell: file => format.size(file.size)},
-    {key: "person", title: "Changed by", sorts: true, cell: file => element("span", {}, file.uploaded_by)},
+    {key: "user", title: "Changed by", sorts: true, cell: file => element("span", {}, file.uploaded_by)},
 ];
 
 /** Folders and what the page can show are places. Other files are downloaded. */

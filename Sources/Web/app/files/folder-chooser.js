@@ -65,7 +65,7 @@ class FolderTree {
         this.#choose(this.#roots[0]);
     }
 
-    /** Opens the folders down to a path. One that isn't in the tree opens the person's drive. */
+    /** Opens the folders down to a path. One that isn't in the tree opens the user's drive. */
     async openPath([top, ...names]) {
         let branch = this.#roots.find(({folder}) => folder.path === top) ?? this.#roots[0];
         await this.#open(branch);

@@ -84,7 +84,7 @@ export class Folder {
     #take(file) {
         const known = this.#files.get(file.id);
         if (known && BigInt(known.change) >= BigInt(file.change)) return false;
-        // Changes know neither the names of the folders above nor the person's role.
+        // Changes know neither the names of the folders above nor the user's role.
         this.#files.set(file.id, {...file, path: `${this.file.path}/${file.name}`, role: this.file.role});
         return true;
     }

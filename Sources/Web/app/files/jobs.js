@@ -38,7 +38,7 @@ function describe({kind, name, items, total_items: total}) {
     return `${verb} “${name}”${done}`;
 }
 
-/** Goes on showing the jobs that this person began before. An edge that died in one is replaced now. */
+/** Goes on showing the jobs that this user began before. An edge that died in one is replaced now. */
 export async function showRunning() {
     const {jobs} = await send("GET", "jobs");
     for (const job of jobs.filter(({status}) => status === "running")) {

@@ -1,4 +1,4 @@
-// Tells people when a program has deleted many files at once, and brings the files back.
+// Tells users when a program has deleted many files at once, and brings the files back.
 
 import {send} from "../core/api.js";
 import * as format from "../core/format.js";
@@ -43,8 +43,8 @@ function wasHere({drive, since, until}) {
     return deletionsHere.some(known => known.drive === drive && known.since <= since && until <= known.until);
 }
 
-function describe({items, drive, since, deleted_by: people}) {
-    return `${format.count(items, "item")} deleted in “${titleOfTop(drive)}” by ${people.join(", ")}, `
+function describe({items, drive, since, deleted_by: users}) {
+    return `${format.count(items, "item")} deleted in “${titleOfTop(drive)}” by ${users.join(", ")}, `
         + format.date(since);
 }
 

@@ -8,14 +8,14 @@ const keys = {
     name: () => 0,
     size: file => Number(file.size),
     modified: changedAt,
-    person: file => file.uploaded_by,
+    user: file => file.uploaded_by,
 };
 
 export const orders = [
     {key: "name", title: "Name"},
     {key: "modified", title: "Modified"},
     {key: "size", title: "Size"},
-    {key: "person", title: "Changed by"},
+    {key: "user", title: "Changed by"},
 ];
 
 /** Folders come first by name, in both directions. Otherwise equal entries are in the order of names. */

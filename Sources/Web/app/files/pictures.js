@@ -20,7 +20,7 @@ const known = new Map();
 /** The icon of a file, which its picture replaces if there is one. */
 export function pictureOf(file) {
     if (!hasPicture(file)) return icon(iconOf(file));
-    const path = `/v1/files/${file.id}/picture${queryText({version_id: file.version_id})}`;
+    const path = `/v1/files/${file.id}/thumbnail${queryText({version_id: file.version_id})}`;
     const url = currentEdge().origin + path;
     if (known.get(url) === true) return makeImage(url);
     const place = element("span", {class: "picture"}, icon(iconOf(file)));

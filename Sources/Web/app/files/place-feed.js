@@ -6,14 +6,14 @@ import {isOwn, rememberShared, topOf} from "../core/places.js";
 
 /** Dispatches `changes` and `role`, as `ChangeFeed` does, and `name` when the shared folder may have another one. */
 export class PlaceFeed extends EventTarget {
-    #person;
+    #user;
     #notifications;
     #top = null;
     #shared = null;
 
-    constructor({feed, notifications, person}, signal) {
+    constructor({feed, notifications, user}, signal) {
         super();
-        this.#person = person;
+        this.#user = user;
         this.#notifications = notifications;
         this.#relay(feed, signal);
         signal.addEventListener("abort", () => this.#shared?.stop());
@@ -35,7 +35,7 @@ export class PlaceFeed extends EventTarget {
     }
 
     async #listenTo(folder) {
-        const feed = new ChangeFeed(this.#person, this.#notifications, folder);
+        const feed = new ChangeFeed(this.#user, this.#notifications, folder);
         this.#shared?.stop();
         this.#shared = feed;
         this.#relay(feed);

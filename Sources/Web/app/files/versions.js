@@ -75,9 +75,9 @@ function makeLook(file, version, viewer) {
     return button("Open", () => viewer.show(older, [older]), {"aria-label": `Open ${label}`});
 }
 
-function makeRow(time, person, size, ...actions) {
+function makeRow(time, user, size, ...actions) {
     return element("li", {},
         element("div", {}, element("strong", {}, format.exactDate(time)),
-            element("small", {}, `${person} · ${format.size(size)}`)),
+            element("small", {}, `${user} · ${format.size(size)}`)),
         actions);
 }

@@ -1,4 +1,4 @@
-// A text that people take along, such as the address of a link, with a button that copies it.
+// A text that users take along, such as the address of a link, with a button that copies it.
 
 import {button, element} from "../core/dom.js";
 

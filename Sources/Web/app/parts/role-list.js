@@ -1,4 +1,4 @@
-// People and teams with their roles, which can be changed, and a form that adds others.
+// Users and teams with their roles, which can be changed, and a form that adds others.
 
 import {element, icon, iconButton} from "../core/dom.js";
 import {titleOfRole} from "../core/roles.js";
@@ -55,7 +55,7 @@ export class RoleList {
     }
 
     #makeRow({name, role, title = name, detail = "", isTeam = false, isFixed = false, tag = null}) {
-        return element("li", {}, icon(isTeam ? "people" : "person"),
+        return element("li", {}, icon(isTeam ? "users" : "user"),
             element("div", {}, element("strong", {}, title), element("small", {}, detail)),
             tag ? element("span", {class: "tag"}, tag)
                 : isFixed ? element("span", {class: "hint"}, titleOfRole(role)) : this.#makeControls(name, role));

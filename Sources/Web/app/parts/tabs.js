@@ -6,7 +6,7 @@ import {linkTo} from "../core/route.js";
 const groups = [
     {label: "Shared files", views: {"shared": "Shared with me", "shared-by-me": "Shared by me"}},
     {label: "What happened", views: {recent: "Recent files", activity: "Activity"}},
-    {label: "Management", views: {people: "People", teams: "Teams", cluster: "Cluster"}},
+    {label: "Management", views: {users: "Users", teams: "Teams", cluster: "Cluster"}},
 ];
 
 export function makeTabs(current) {

@@ -2,16 +2,16 @@
 
 import {openDialog} from "../parts/dialog.js";
 import {LinksOfFile} from "./links.js";
-import {PeopleOfFile} from "./people.js";
+import {UsersOfFile} from "./users.js";
 
 /** Returns when the dialog is closed. */
-export async function openSharing(file, person) {
-    const people = new PeopleOfFile(file, person);
+export async function openSharing(file, user) {
+    const users = new UsersOfFile(file, user);
     const links = new LinksOfFile(file);
     const opened = openDialog({
-        title: `Share “${file.name}”`, kind: "sharing", content: [people.element, links.element],
+        title: `Share “${file.name}”`, kind: "sharing", content: [users.element, links.element],
     });
-    people.focus();
-    await Promise.all([people.load(), links.load()]);
+    users.focus();
+    await Promise.all([users.load(), links.load()]);
     await opened.finished;
 }

@@ -74,7 +74,7 @@ export class LinksOfFile {
     /** @param link null for a new one */
     #makeForm(link) {
         const downloads = field("Most downloads", "mostDownloads", {type: "number", min: 1, max: mostDownloads,
-            value: link?.most_downloads ?? "", hint: "Optional. Later ones are refused"});
+            value: link?.max_downloads ?? "", hint: "Optional. Later ones are refused"});
         // Only a folder can collect files.
         const uses = link?.role === "editor" ? [...linkUses, {key: "editor", title: "Open and change"}] : linkUses;
         const use = select(uses, link?.role ?? "viewer", {
@@ -111,7 +111,7 @@ export class LinksOfFile {
     async #create(options) {
         const made = await createLink(this.#file, options);
         this.#edited = made;
-        // The path, at the address that this person uses: it is one that works.
+        // The path, at the address that this user uses: it is one that works.
         const url = edgeURL(made.path);
         const shown = copyField("Address of the link", url);
         this.#new.replaceChildren(element("div", {class: "made"}, shown,
@@ -128,7 +128,7 @@ export class LinksOfFile {
             link.ends_at && `ends on ${format.day(link.ends_at)}`,
             link.password && "needs a password",
             link.role === "uploader" && "collects files",
-            link.most_downloads && `${link.downloads} of ${format.count(link.most_downloads, "download")}`,
+            link.max_downloads && `${link.downloads} of ${format.count(link.max_downloads, "download")}`,
             link.detail && `doesn’t work: ${link.detail}`,
         ];
         return element("li", {"data-id": link.id}, icon("link"),
@@ -189,7 +189,7 @@ function makePassword(link) {
 function optionsOf({label, role = "viewer", lastDay, password, mostDownloads: most}) {
     return {
         label: label.trim() || null, role, password: password || null,
-        most_downloads: role !== "uploader" && most ? Number(most) : null,
+        max_downloads: role !== "uploader" && most ? Number(most) : null,
         lifetime_seconds: lastDay ? secondsUntilEndOf(lastDay) : null,
     };
 }
@@ -198,7 +198,7 @@ function lastDayOf(link) {
     return link?.ends_at ? dayOf(new Date(link.ends_at)) : "";
 }
 
-/** The day in the person's time zone, as fields for dates write it. */
+/** The day in the user's time zone, as fields for dates write it. */
 function dayOf(time) {
     const two = number => String(number).padStart(2, "0");
     return `${time.getFullYear()}-${two(time.getMonth() + 1)}-${two(time.getDate())}`;

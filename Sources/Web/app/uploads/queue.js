@@ -43,7 +43,7 @@ export class UploadQueue extends EventTarget {
     isPaused = false;
     /** Whose uploads these are. */
     username;
-    /** Resolves while this person is signed in. */
+    /** Resolves while this user is signed in. */
     isOpen = Promise.resolve();
     /** Ends the time in which nobody is signed in; null while somebody is. */
     #opening = null;
@@ -85,7 +85,7 @@ export class UploadQueue extends EventTarget {
 
     /**
      * @param files `{file, path, isNew, folderID, origin, isAnswered}`. `path` has the file's new name at its end.
-     * `isAnswered`: the person has chosen that name in a conflict, so an upload to another name must not continue.
+     * `isAnswered`: the user has chosen that name in a conflict, so an upload to another name must not continue.
      */
     add(files) {
         for (const {file, path, isNew, folderID, origin, isAnswered} of files) {
@@ -143,7 +143,7 @@ export class UploadQueue extends EventTarget {
         return this.#opening !== null;
     }
 
-    /** Waits until the same person signs in again in this tab. */
+    /** Waits until the same user signs in again in this tab. */
     suspend() {
         this.isOpen = new Promise((resolve, reject) => { this.#opening = {resolve, reject}; });
         this.isOpen.catch(() => {});

@@ -1,4 +1,4 @@
-// Finds the files in what people drop, paste or choose, folders with everything in them.
+// Finds the files in what users drop, paste or choose, folders with everything in them.
 //
 // Each function returns batches of `{file, folders}`: a file with the names of the folders that it is in.
 // An empty folder has no file. Batches keep the page alive, and let uploads begin while others are found.

@@ -35,7 +35,7 @@ export class UnsentNote {
         }, pauseMilliseconds);
     }
 
-    /** Leaves the note to the next page of the same person. */
+    /** Leaves the note to the next page of the same user. */
     close() {
         this.#write();
         clearTimeout(this.#timer);
@@ -61,7 +61,7 @@ export class UnsentNote {
     }
 }
 
-/** What closed tabs had yet to send for a person. */
+/** What closed tabs had yet to send for a user. */
 export async function unsentGroups(username) {
     const {held} = await navigator.locks.query();
     const busy = new Set(held.map(({name}) => name));

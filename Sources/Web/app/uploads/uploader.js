@@ -40,7 +40,7 @@ export class Uploader extends EventTarget {
         }
     }
 
-    /** If the session ends, it is done again when the same person has signed in. */
+    /** If the session ends, it is done again when the same user has signed in. */
     async #whileSignedIn(work) {
         for (;;) {
             await this.#queue.isOpen;

@@ -1,4 +1,4 @@
-// The person's account: the use of space, how they sign in, access keys, and the devices that are signed in.
+// The user's account: the use of space, how they sign in, access keys, and the devices that are signed in.
 
 import {AccessKeyCard} from "../accounts/access-keys.js";
 import {createAppPassword} from "../accounts/app-password.js";
@@ -9,46 +9,46 @@ import {send} from "../core/api.js";
 import {button, element, icon, iconButton} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {titleOfRole} from "../core/roles.js";
-import {currentPerson, signOut} from "../core/session.js";
+import {currentUser, signOut} from "../core/session.js";
 import {notify, report} from "../parts/notices.js";
 
 export class AccountView {
     element;
-    #profile = element("section", {class: "card person"});
+    #profile = element("section", {class: "card user"});
     #space = element("section", {class: "card"});
     #uploads = element("section", {class: "card", hidden: true});
     #sessions = element("section", {class: "card"});
     #keys;
     #factor = new SecondFactorCard();
-    #person;
+    #user;
     #refresh;
 
-    constructor({person, refresh}) {
-        this.#person = person;
+    constructor({user, refresh}) {
+        this.#user = user;
         this.#refresh = refresh;
-        this.#keys = new AccessKeyCard(person);
+        this.#keys = new AccessKeyCard(user);
         this.element = element("div", {class: "view account"},
             element("header", {class: "top"}, element("h1", {}, "Account")),
             element("div", {class: "cards"},
                 this.#profile, this.#space, this.#uploads, this.#factor.element, this.#sessions,
                 this.#keys.element));
-        this.#showPerson();
-        this.showUse(person.drive);
+        this.#showUser();
+        this.showUse(user.drive);
     }
 
     async open() {
-        const person = await currentPerson();
-        if (!person) return;
-        this.#person = person;
-        this.#showPerson();
-        this.showUse(person.drive);
+        const user = await currentUser();
+        if (!user) return;
+        this.#user = user;
+        this.#showUser();
+        this.showUse(user.drive);
         await Promise.all([this.#loadSessions(), this.#loadUploads(), this.#keys.load(), this.#factor.load()]);
     }
 
     close() {}
 
-    #showPerson() {
-        const {username, display_name: name, email, administrator} = this.#person;
+    #showUser() {
+        const {username, display_name: name, email, administrator} = this.#user;
         const details = [email, administrator && "Administrator"].filter(Boolean).join(" · ");
         this.#profile.replaceChildren(
             element("span", {class: "initial", "aria-hidden": "true"}, initialOf(name || username)),
@@ -61,11 +61,11 @@ export class AccountView {
     }
 
     async #changeProfile() {
-        if (await askForProfile(this.#person)) await this.#refresh();
+        if (await askForProfile(this.#user)) await this.#refresh();
     }
 
     async #changePassword() {
-        if (await askForPassword(this.#person, {needsCode: this.#factor.isOn})) await this.#refresh();
+        if (await askForPassword(this.#user, {needsCode: this.#factor.isOn})) await this.#refresh();
     }
 
     showUse(drive) {
@@ -100,7 +100,7 @@ export class AccountView {
 
     /** Lists everybody's unfinished uploads to the drive, since they count against its quota. */
     async #loadUploads() {
-        const {uploads} = await send("GET", `uploads?drive=${this.#person.username}`);
+        const {uploads} = await send("GET", `uploads?drive=${this.#user.username}`);
         this.#uploads.hidden = uploads.length === 0;
         this.#uploads.replaceChildren(...uploads.length === 0 ? [] : [
             element("h2", {}, "Unfinished uploads"),
@@ -132,7 +132,7 @@ export class AccountView {
     }
 
     async #addApp() {
-        if (await createAppPassword(this.#person, {needsCode: this.#factor.isOn})) await this.#loadSessions();
+        if (await createAppPassword(this.#user, {needsCode: this.#factor.isOn})) await this.#loadSessions();
     }
 
     #makeSession(session) {
@@ -160,7 +160,7 @@ export class AccountView {
     }
 }
 
-/** The first character as people see it: some consist of several code points. */
+/** The first character as users see it: some consist of several code points. */
 function initialOf(name) {
     const [first] = new Intl.Segmenter().segment(name);
     return first.segment.toUpperCase();

@@ -1,6 +1,6 @@
-// What people and programs did in a drive, for those who manage it. Administrators also see what was done to accounts.
+// What users and programs did in a drive, for those who manage it. Administrators also see what was done to accounts.
 
-import {allPeople} from "../core/accounts.js";
+import {allUsers} from "../core/accounts.js";
 import {audit, auditOfAccount} from "../core/cluster.js";
 import {element, button, icon} from "../core/dom.js";
 import {drives} from "../core/drive.js";
@@ -19,15 +19,15 @@ const actions = {
     shared: {icon: "share", text: "Shared"}, unshared: {icon: "share", text: "Ended a share"},
     linkCreated: {icon: "link", text: "Created a link"}, linkDeleted: {icon: "link", text: "Ended a link"},
     linkChanged: {icon: "link", text: "Changed a link"}, versionsDeleted: {icon: "trash", text: "Deleted versions"},
-    signedIn: {icon: "person", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
-    personChanged: {icon: "person", text: "Changed the account"},
-    personRemoved: {icon: "person", text: "Removed the account"},
+    signedIn: {icon: "user", text: "Signed in"}, passwordChanged: {icon: "key", text: "Changed the password"},
+    userChanged: {icon: "user", text: "Changed the account"},
+    userRemoved: {icon: "user", text: "Removed the account"},
     secondFactorChanged: {icon: "key", text: "Changed the second factor"},
     passwordReset: {icon: "key", text: "Reset the password of"},
     accessKeyCreated: {icon: "key", text: "Created the access key"},
     accessKeyDeleted: {icon: "key", text: "Deleted the access key"},
-    memberAdded: {icon: "person", text: "Gave a team role to"},
-    memberRemoved: {icon: "person", text: "Removed the team member"},
+    memberAdded: {icon: "user", text: "Gave a team role to"},
+    memberRemoved: {icon: "user", text: "Removed the team member"},
     driveTransferred: {icon: "move", text: "Transferred the drive to"},
 };
 
@@ -54,15 +54,15 @@ export class ActivityView {
     #more = button("Show more", () => this.#load().catch(error => report(error)), {hidden: true});
     #message = element("div", {class: "message"});
 
-    constructor({person}) {
-        this.#isAdministrator = person.administrator;
+    constructor({user}) {
+        this.#isAdministrator = user.administrator;
         this.#grid = new Grid({
             label: "Activity",
             columns: [
                 {key: "name", title: "What", cell: entry => element("div", {class: "names"},
                     element("span", {title: entry.name}, describe(entry)),
                     element("small", {}, `${entry.username} · ${format.date(entry.time)}`))},
-                {key: "person", title: "Who", cell: entry => element("span", {}, entry.username)},
+                {key: "user", title: "Who", cell: entry => element("span", {}, entry.username)},
                 {key: "modified", title: "When", cell: entry => element("span", {}, format.fullDate(entry.time))},
                 {key: "place", title: "From", cell: entry => {
                     const origin = [entry.session, entry.address].filter(Boolean).join(" · ");
@@ -91,7 +91,7 @@ export class ActivityView {
     async #choose(drive) {
         this.#drive = drive;
         this.#entries = [];
-        const names = drive === allAccounts.key ? (await allPeople()).map(({username}) => username) : [drive];
+        const names = drive === allAccounts.key ? (await allUsers()).map(({username}) => username) : [drive];
         if (this.#drive !== drive) return;
         this.#cursors = new Map(names.map(name => [name, null]));
         await this.#load();
@@ -121,7 +121,7 @@ export class ActivityView {
         this.#grid.show(this.#entries.map((entry, index) => ({...entry, id: `${index}`})));
         this.#message.replaceChildren(...(this.#entries.length > 0 ? [] : [icon("versions"),
             element("h2", {}, "Nothing has happened yet"),
-            element("p", {}, "What people and programs do here is listed for 90 days.")]));
+            element("p", {}, "What users and programs do here is listed for 90 days.")]));
     }
 }
 

@@ -84,7 +84,7 @@ export class FilesView {
 
     /** Opens a folder, or the file in it, by the names of the URL. */
     async open(names) {
-        const path = (names.length > 0 ? names : [this.#context.person.username]).join("/");
+        const path = (names.length > 0 ? names : [this.#context.user.username]).join("/");
         const isEarly = drive.isAskedFor(path);
         if (!isEarly) await this.#context.feed.ready;
         this.#stopLoading();
@@ -104,7 +104,7 @@ export class FilesView {
         await this.#feed.follow(path);
         const {file, page} = await drive.open(path, {signal});
         const isFolder = file.kind === "folder";
-        // A file that is shared by itself has no folder that the person may see.
+        // A file that is shared by itself has no folder that the user may see.
         if (!isFolder && file.parent_id === null) return go(linkTo("shared", path), {replace: true});
         await this.#load(isFolder ? file : await drive.get(file.parent_id), {signal, page});
         this.#isViewerAfterList = history.state?.isAfterList === true;
@@ -236,7 +236,7 @@ export class FilesView {
         }, least + this.#folder.files.length * perFile);
     }
 
-    /** Goes along if the folder has another name or place now, or if the person may do more or less in it. */
+    /** Goes along if the folder has another name or place now, or if the user may do more or less in it. */
     async #follow() {
         const folder = this.#folder;
         if (!folder) return;
@@ -347,7 +347,7 @@ export class FilesView {
         else go(linkToPath(this.#folder.file.path), {replace: true});
     }
 
-    // What people do
+    // What users do
 
     get #mayChange() {
         // While another folder is loading, nobody knows yet what they may do there.
@@ -363,7 +363,7 @@ export class FilesView {
 
     async #share(file) {
         const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#context.person);
+        await openSharing(file, this.#context.user);
     }
 
     #press(event, files) {

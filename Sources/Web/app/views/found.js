@@ -17,7 +17,7 @@ import {openMenu} from "../parts/menu.js";
 import {selectionBar} from "../parts/selection-bar.js";
 import {makeTabs} from "../parts/tabs.js";
 
-/** A search stops after this many results, until the person asks for all. */
+/** A search stops after this many results, until the user asks for all. */
 const firstResults = 500;
 const resultsPerRequest = 500;
 const typingPauseMilliseconds = 200;
@@ -28,14 +28,14 @@ class FoundView {
     element;
     grid;
     #actions;
-    #person;
+    #user;
     #bar = element("div", {class: "bar"});
     #message = element("div", {class: "message"});
     #ending = new AbortController();
 
-    constructor({feed, person, refresh}, head) {
+    constructor({feed, user, refresh}, head) {
         this.#actions = new FileActions(feed);
-        this.#person = person;
+        this.#user = user;
         const {signal} = this.#ending;
         let timer = null;
         feed.addEventListener("changes", () => {
@@ -53,7 +53,7 @@ class FoundView {
                 {key: "modified", title: "Modified", cell: file => element("span",
                     {title: format.fullDate(changedAt(file))}, format.date(changedAt(file)))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "person", title: "Changed by", cell: file => element("span", {}, file.uploaded_by)},
+                {key: "user", title: "Changed by", cell: file => element("span", {}, file.uploaded_by)},
             ],
             picture: pictureOf,
             onSelect: files => this.#showBar(files),
@@ -93,7 +93,7 @@ class FoundView {
             rename: file => editName(this.grid.rowOf(file), file, name => this.#actions.rename(file, name)),
             share: async file => {
                 const {openSharing} = await import("../sharing/dialog.js");
-                await openSharing(file, this.#person);
+                await openSharing(file, this.#user);
             },
         });
         if (files.length > 1) return entries;

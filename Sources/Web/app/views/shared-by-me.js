@@ -1,4 +1,4 @@
-// What the person shares with others from their own drive.
+// What the user shares with others from their own drive.
 
 import {element, icon} from "../core/dom.js";
 import {count} from "../core/format.js";
@@ -15,13 +15,13 @@ import {Refresher} from "../sharing/refresher.js";
 
 export class SharedByMeView {
     element;
-    #person;
+    #user;
     #grid;
     #refresher;
     #message = element("div", {class: "message"});
 
-    constructor({person, notifications}) {
-        this.#person = person;
+    constructor({user, notifications}) {
+        this.#user = user;
         this.#grid = this.#makeGrid();
         this.#refresher = new Refresher(
             {notifications, read: sharedByMe, onRead: shared => this.#show(filesOf(shared))});
@@ -53,7 +53,7 @@ export class SharedByMeView {
                         folderName(file)),
                     element("small", {}, describe(file)))},
                 {key: "place", title: "In", cell: file => element("span", {}, placeOf(file))},
-                {key: "people", title: "Shared with", cell: file => element("span",
+                {key: "users", title: "Shared with", cell: file => element("span",
                     {title: describe(file)}, describe(file))},
             ],
             picture: file => icon(iconOf(file)),
@@ -64,12 +64,12 @@ export class SharedByMeView {
 
     async #share(file) {
         const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#person);
+        await openSharing(file, this.#user);
         await this.#refresher.refresh();
     }
 }
 
-/** Each file once, with all its people and links. */
+/** Each file once, with all its users and links. */
 function filesOf({grants, links}) {
     const files = new Map();
     const entryOf = file => {
@@ -82,6 +82,6 @@ function filesOf({grants, links}) {
 }
 
 function describe({grants, links}) {
-    const people = grants.map(({username, role}) => `${username} (${titleOfRole(role).toLowerCase()})`);
-    return [...people, ...(links.length > 0 ? [count(links.length, "link")] : [])].join(", ");
+    const users = grants.map(({username, role}) => `${username} (${titleOfRole(role).toLowerCase()})`);
+    return [...users, ...(links.length > 0 ? [count(links.length, "link")] : [])].join(", ");
 }

@@ -1,4 +1,4 @@
-// What other people share with the person.
+// What other users share with the user.
 
 import {downloadURL} from "../core/api.js";
 import {button, element, icon} from "../core/dom.js";
@@ -20,7 +20,7 @@ import {Refresher} from "../sharing/refresher.js";
 
 export class SharedWithMeView {
     element;
-    #person;
+    #user;
     #uploader;
     #actions;
     #grid;
@@ -35,9 +35,9 @@ export class SharedWithMeView {
     /** The path of a file that the URL names. */
     #path = null;
 
-    constructor({person, feed, notifications, uploader}) {
+    constructor({user, feed, notifications, uploader}) {
         this.#uploader = uploader;
-        this.#person = person;
+        this.#user = user;
         this.#actions = new FileActions(feed);
         this.#grid = this.#makeGrid();
         this.#viewer = new Viewer({
@@ -98,7 +98,7 @@ export class SharedWithMeView {
             columns: [
                 {key: "name", title: "Name", cell: file => element("div", {class: "names"}, makeLink(file),
                     element("small", {}, `${file.shared_by} · ${titleOfRole(file.role).toLowerCase()}`))},
-                {key: "person", title: "Shared by", cell: file => element("span", {}, file.shared_by)},
+                {key: "user", title: "Shared by", cell: file => element("span", {}, file.shared_by)},
                 {key: "modified", title: "Since", cell: file => element("span",
                     {title: file.shared_at && format.fullDate(file.shared_at)},
                     file.shared_at ? format.date(file.shared_at) : "")},
@@ -137,7 +137,7 @@ export class SharedWithMeView {
 
     async #share(file) {
         const {openSharing} = await import("../sharing/dialog.js");
-        await openSharing(file, this.#person);
+        await openSharing(file, this.#user);
     }
 
     async #hide(files, isHidden) {
@@ -153,7 +153,7 @@ export class SharedWithMeView {
     }
 }
 
-/** What people share, and the drives of the person's teams. */
+/** What users share, and the drives of the user's teams. */
 async function readShares(options) {
     const [shares, known] = await Promise.all([sharedWithMe(options), drives(options)]);
     const shared = new Set(shares.map(({file}) => file.id));

@@ -7,7 +7,7 @@ import * as format from "../core/format.js";
 import {Notifications} from "../core/notifications.js";
 import {isOwn, rememberOwnDrive} from "../core/places.js";
 import {currentRoute, linkTo} from "../core/route.js";
-import {currentPerson} from "../core/session.js";
+import {currentUser} from "../core/session.js";
 import {showPlaceInTitle} from "../core/title.js";
 import {explainSilence} from "../parts/dead-edge.js";
 import {report} from "../parts/notices.js";
@@ -23,7 +23,7 @@ import {FilesView} from "./files.js";
  * without an icon belong to the `section` of another.
  *
  * A view has an `element`, `open(names)` with the rest of the URL's place, and `close()`. It is made with
- * `{person, feed, notifications, uploader, refresh}`. What `open` throws is reported here, or by the view's
+ * `{user, feed, notifications, uploader, refresh}`. What `open` throws is reported here, or by the view's
  * `fail(error)` if it has one. Views that read their place again call `refresh()`. A view that has `showUse(drive)`
  * hears when the use of space changes. It opens when the feed is ready, unless it `awaitsFeed` itself.
  */
@@ -38,13 +38,13 @@ const views = [
     {name: "shared-by-me", title: "Shared by me", section: "shared",
         load: () => import("./shared-by-me.js").then(it => it.SharedByMeView)},
     {name: "trash", title: "Trash", icon: "trash", load: () => import("./trash.js").then(it => it.TrashView)},
-    {name: "people", title: "Manage", icon: "people", isFor: ({administrator}) => administrator,
-        load: () => import("./people.js").then(it => it.PeopleView)},
-    {name: "teams", title: "Teams", section: "people", isFor: ({administrator}) => administrator,
+    {name: "users", title: "Manage", icon: "users", isFor: ({administrator}) => administrator,
+        load: () => import("./users.js").then(it => it.UsersView)},
+    {name: "teams", title: "Teams", section: "users", isFor: ({administrator}) => administrator,
         load: () => import("./teams.js").then(it => it.TeamsView)},
-    {name: "cluster", title: "Cluster", section: "people", isFor: ({administrator}) => administrator,
+    {name: "cluster", title: "Cluster", section: "users", isFor: ({administrator}) => administrator,
         load: () => import("./cluster.js").then(it => it.ClusterView)},
-    {name: "account", title: "Account", icon: "person",
+    {name: "account", title: "Account", icon: "user",
         load: () => import("./account.js").then(it => it.AccountView)},
 ];
 
@@ -68,19 +68,19 @@ export class Shell {
     #wanted = null;
     #ending = new AbortController();
 
-    /** @param queue the person's uploads, if their last session ended in this tab */
-    constructor(person, queue = null) {
-        this.#queue = queue ?? new UploadQueue(person.username);
-        rememberOwnDrive(person.drive.name);
-        const notifications = new Notifications(person);
-        const feed = new ChangeFeed(person, notifications);
+    /** @param queue the user's uploads, if their last session ended in this tab */
+    constructor(user, queue = null) {
+        this.#queue = queue ?? new UploadQueue(user.username);
+        rememberOwnDrive(user.drive.name);
+        const notifications = new Notifications(user);
+        const feed = new ChangeFeed(user, notifications);
         const refresh = () => this.showPlace();
         const uploader = new Uploader(this.#queue);
-        this.#context = {person, feed, notifications, uploader, refresh};
+        this.#context = {user, feed, notifications, uploader, refresh};
         const {signal} = this.#ending;
         this.#panel = new UploadPanel(this.#queue, uploader, signal);
         this.element = element("div", {class: "shell"}, this.#makeNavigation(), this.#main, this.#panel.element);
-        this.showUse(person.drive);
+        this.showUse(user.drive);
         addEventListener("hashchange", () => this.showPlace(), {signal});
         feed.addEventListener("changes", event => this.#refreshUseSoon(event.detail), {signal});
         feed.addEventListener("connection", event => this.#showConnection(event.detail), {signal});
@@ -103,7 +103,7 @@ export class Shell {
         return this.#queue.isBusy;
     }
 
-    /** Returns the person's uploads. They wait for another session. */
+    /** Returns the user's uploads. They wait for another session. */
     close() {
         this.#ending.abort();
         this.#wanted = null;
@@ -166,7 +166,7 @@ export class Shell {
     }
 
     get #views() {
-        return views.filter(({isFor}) => isFor?.(this.#context.person) ?? true);
+        return views.filter(({isFor}) => isFor?.(this.#context.user) ?? true);
     }
 
     #makeNavigation() {
@@ -208,10 +208,10 @@ export class Shell {
             if (this.#hasLost) this.#lookForDeletions();
             this.#hasLost = false;
             try {
-                const person = await currentPerson();
-                if (!person) return;
-                this.showUse(person.drive);
-                this.#current?.view.showUse?.(person.drive);
+                const user = await currentUser();
+                if (!user) return;
+                this.showUse(user.drive);
+                this.#current?.view.showUse?.(user.drive);
             } catch (error) {
                 if (!error.isPassing) report(error);
             }

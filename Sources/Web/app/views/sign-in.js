@@ -1,4 +1,4 @@
-// Asks for the username and the password, and for a code if the person has a second factor.
+// Asks for the username and the password, and for a code if the user has a second factor.
 
 import {element, icon} from "../core/dom.js";
 import {isConnectionSafe, signIn} from "../core/session.js";
@@ -44,8 +44,8 @@ export class SignInView {
         this.#submit.disabled = true;
         try {
             const code = this.#codeField.hidden ? null : this.#code.value.trim();
-            const person = await signIn(this.#username.value.trim(), this.#password.value, code);
-            this.#onSignedIn(person);
+            const user = await signIn(this.#username.value.trim(), this.#password.value, code);
+            this.#onSignedIn(user);
         } catch (error) {
             this.#submit.disabled = false;
             this.#explain(error);

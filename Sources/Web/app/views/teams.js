@@ -1,7 +1,7 @@
 // All teams, with their members. Only administrators see it.
 
 import * as actions from "../accounts/teams.js";
-import {allPeople} from "../core/accounts.js";
+import {allUsers} from "../core/accounts.js";
 import {button, element, icon} from "../core/dom.js";
 import * as format from "../core/format.js";
 import {teams} from "../core/teams.js";
@@ -13,7 +13,7 @@ export class TeamsView {
     element;
     #refresh;
     #grid;
-    #people = [];
+    #users = [];
     #message = element("div", {class: "message"});
 
     constructor({refresh}) {
@@ -23,11 +23,11 @@ export class TeamsView {
             columns: [
                 {key: "name", title: "Name", cell: team => element("div", {class: "names"},
                     element("span", {}, team.name), element("small", {}, describe(team)))},
-                {key: "people", title: "Members", cell: team => element("span", {title: describe(team)},
+                {key: "users", title: "Members", cell: team => element("span", {title: describe(team)},
                     describe(team))},
                 {key: "modified", title: "Since", cell: team => format.date(team.created_at)},
             ],
-            picture: () => icon("people"),
+            picture: () => icon("users"),
             onMenu: ([team], place) => openMenu(this.#entriesFor(team), place),
         });
         const add = button("New team", () => this.#run(actions.create()), {icon: "plus", kind: "primary"});
@@ -37,10 +37,10 @@ export class TeamsView {
     }
 
     async open() {
-        const [known, people] = await Promise.all([teams(), allPeople()]);
-        this.#people = people;
+        const [known, users] = await Promise.all([teams(), allUsers()]);
+        this.#users = users;
         this.#grid.show(known.map(team => ({...team, id: team.name})));
-        this.#message.replaceChildren(...(known.length > 0 ? [] : [icon("people"),
+        this.#message.replaceChildren(...(known.length > 0 ? [] : [icon("users"),
             element("h2", {}, "There are no teams"),
             element("p", {}, "A team has a drive for all its members, and files can be shared with it.")]));
     }
@@ -54,13 +54,13 @@ export class TeamsView {
 
     #entriesFor(team) {
         return [
-            {text: "Members", icon: "person-plus", command: `holdfast team add ${team.name} PERSON`,
-                run: () => this.#run(actions.changeMembers(team, this.#people))},
+            {text: "Members", icon: "user-plus", command: `holdfast team add ${team.name} USER`,
+                run: () => this.#run(actions.changeMembers(team, this.#users))},
             {text: "Drives and space", icon: "space", command: `holdfast team drive ${team.name} NAME`,
                 run: () => this.#run(actions.changeDrives(team))},
             null,
             {text: "Remove", icon: "trash", kind: "danger", command: `holdfast team delete ${team.name} --heir NAME`,
-                run: () => this.#run(actions.remove(team, this.#people.map(({username}) => username)))},
+                run: () => this.#run(actions.remove(team, this.#users.map(({username}) => username)))},
         ];
     }
 }

@@ -76,7 +76,7 @@ export class TrashView {
                 {key: "modified", title: "Deleted", cell: file => element("span",
                     {title: format.fullDate(file.deleted_at)}, format.date(file.deleted_at))},
                 {key: "size", title: "Size", cell: file => format.size(file.size)},
-                {key: "person", title: "Deleted by", cell: file => element("span", {}, file.deleted_by)},
+                {key: "user", title: "Deleted by", cell: file => element("span", {}, file.deleted_by)},
             ],
             picture: file => icon(iconOf(file)),
             onSelect: files => this.#showBar(files),

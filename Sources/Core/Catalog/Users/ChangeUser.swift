@@ -1,0 +1,105 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Changes an account. Disabling a user suspends all their credentials. Users may change how others see them, and
+/// administrators everything.
+package struct ChangeUser: Command {
+    package static let rules = CommandRules(
+        tag: 50, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+
+    package let name: UserName
+    package let changes: UserChanges
+
+    package init(_ name: UserName, _ changes: UserChanges) {
+        self.name = name
+        self.changes = changes
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case userChanged = 52
+        case noSuchUser = 51
+    }
+
+    package var slot: Slot? { self.name.slot }
+
+    package func isAllowed(to proof: PersonalProof) -> Bool {
+        proof.isOfAdministrator
+            || !self.changes.haveRights && proof.isOf(self.name.owner)
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard var user = try entry.view.users.user(self.name), !user.isRemoved else {
+            return .noSuchUser
+        }
+        let before = user
+        user.isAdministrator = self.changes.isAdministrator ?? user.isAdministrator
+        user.isDisabled = self.changes.isDisabled ?? user.isDisabled
+        user.mayCreateBuckets = self.changes.mayCreateBuckets ?? user.mayCreateBuckets
+        user.displayName = self.changes.displayName ?? user.displayName
+        user.email = self.changes.email ?? user.email
+        if user != before { try entry.set(user) }
+        return .userChanged
+    }
+}
+
+/// New values; nil leaves the old one.
+package struct UserChanges: Equatable, Sendable {
+    package var isAdministrator: Bool?
+    package var isDisabled: Bool?
+    package var mayCreateBuckets: Bool?
+    package var displayName: String?
+    package var email: String?
+
+    package init() {}
+
+    /// Whether they say more than how others see the user.
+    var haveRights: Bool {
+        self.isAdministrator != nil || self.isDisabled != nil || self.mayCreateBuckets != nil
+    }
+}
+
+extension OpenEntry {
+    func set(_ user: User) throws(StoreError) {
+        try self.slotRows.set(
+            UserRows.self, CatalogKeys.user(user.name), to: user.encoded)
+        self.wakeClients(of: user.name)
+    }
+
+    /// Wakes a user's long polls and WebSockets, which then check their credentials again.
+    func wakeClients(of user: UserName) { self.invalidate(.drive(user.drive)) }
+}
+
+extension ChangeUser: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.name)
+        writer.write(self.changes)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let name = try UserName(from: &reader)
+        self.init(name, try UserChanges(from: &reader))
+    }
+}
+
+extension UserChanges: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeOptional(self.isAdministrator) { $0.write($1) }
+        writer.writeOptional(self.isDisabled) { $0.write($1) }
+        writer.writeOptional(self.displayName) { $0.writeString($1) }
+        writer.writeOptional(self.email) { $0.writeString($1) }
+        if let mayCreateBuckets { writer.write(mayCreateBuckets) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        func flag(_ reader: inout ByteReader) throws(FormatError) -> Bool { try reader.readBool() }
+        func label(_ reader: inout ByteReader) throws(FormatError) -> String {
+            try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes)
+        }
+        self.isAdministrator = try reader.readOptional(flag)
+        self.isDisabled = try reader.readOptional(flag)
+        self.displayName = try reader.readOptional(label)
+        self.email = try reader.readOptional(label)
+        if reader.remaining > 0 { self.mayCreateBuckets = try reader.readBool() }
+    }
+}

@@ -1,0 +1,124 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Signs a user in. Only a leader that has checked the password itself proposes this.
+package struct CreateUserSession: Command {
+    package static let rules = CommandRules(
+        tag: 51, scope: .dataGroups, proposer: .leader, mayRepeat: true)
+
+    package let user: UserName
+    package let token: SessionToken
+    package let label: String
+    package let lifetimeSeconds: UInt32
+    /// The SHA-256 of the password record that the leader checked. Another one may be in force by now.
+    package let password: [UInt8]
+    package var terms = SessionTerms()
+
+    package init(
+        user: UserName, token: SessionToken, label: String, lifetimeSeconds: UInt32,
+        password: [UInt8]
+    ) {
+        self.user = user
+        self.token = token
+        self.label = label
+        self.lifetimeSeconds = lifetimeSeconds
+        self.password = password
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case signedIn = 53
+        /// The user is disabled, has another password now, or has used the code before.
+        case signInRefused = 54
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard let user = try entry.view.users.user(self.user), !user.isDisabled,
+            user.password?.sha256 == self.password
+        else { return .signInRefused }
+        let sessions = try entry.view.users.sessions(of: self.user)
+        let existing = sessions.first { $0.token == self.token }
+        if existing != nil, !self.terms.isReauthentication { return .signedIn }
+        // A session that was revoked meanwhile must not come back.
+        if existing == nil, self.terms.isReauthentication { return .signInRefused }
+        if let factor = try entry.view.users.twoFactor(of: self.user) {
+            guard let used = factor.after(self.terms.proof) else { return .signInRefused }
+            try entry.set(used, of: self.user)
+        }
+        if existing == nil, sessions.count >= CatalogLimits.sessionsPerUser,
+            let first = sessions.min(by: { $0.ends < $1.ends })
+        {
+            try Self.end(first, in: entry)
+        }
+        var session = UserSession(
+            token: self.token, user: self.user, epoch: user.sessionEpoch, label: self.label,
+            created: entry.now, ends: entry.now + .seconds(Int64(self.lifetimeSeconds)))
+        session.scope = self.terms.scope
+        if let existing { session = existing }
+        session.authenticated = entry.now
+        try entry.slotRows.set(
+            UserSessionRows.self, CatalogKeys.userSession(self.token, of: self.user.slot),
+            to: session.encoded)
+        var subject = Subject(self.user)
+        subject.origin = self.terms.origin
+        try entry.audit(.signedIn, by: subject, name: self.user.text, in: self.user.drive)
+        return .signedIn
+    }
+
+    static func end(_ session: UserSession, in entry: OpenEntry) throws(StoreError) {
+        let key = CatalogKeys.userSession(session.token, of: session.user.slot)
+        try entry.slotRows.set(UserSessionRows.self, key, to: nil)
+    }
+}
+
+/// What a session is made with besides a password.
+package struct SessionTerms: Equatable, Sendable {
+    package var scope: AccessScope?
+    /// Needed from users who have a second factor.
+    package var proof: TwoFactorProof?
+    package var origin: RequestOrigin?
+    /// Whether the session exists already, and only its time of authentication changes.
+    package var isReauthentication = false
+
+    package init() {}
+}
+
+extension SessionTerms: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.writeOptionalMessage(self.scope)
+        writer.writeOptionalMessage(self.proof)
+        writer.writeOptionalMessage(self.origin)
+        if self.isReauthentication { writer.write(true) }
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.scope = try reader.readOptionalMessage()
+        self.proof = try reader.readOptionalMessage()
+        self.origin = try reader.readOptionalMessage()
+        guard reader.remaining > 0 else { return }
+        self.isReauthentication = try reader.readBool()
+        guard self.isReauthentication else { throw .invalid(field: "terms", offset: reader.offset) }
+    }
+}
+
+extension CreateUserSession: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.user)
+        writer.write(self.token)
+        writer.writeString(self.label)
+        writer.write(self.lifetimeSeconds)
+        writer.writeBytes(self.password)
+        writer.write(self.terms)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            user: try UserName(from: &reader), token: try SessionToken(from: &reader),
+            label: try reader.readString(field: "label", limit: CatalogLimits.userLabelBytes),
+            lifetimeSeconds: try reader.read(),
+            password: Array(try reader.readBytes(field: "password", limit: 32)))
+        self.terms = try SessionTerms(from: &reader)
+    }
+}

@@ -1,0 +1,49 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Sets the password of a user, and revokes their sessions and access keys. Users may do this for themselves right after they
+/// have given the old one.
+package struct SetPassword: Command {
+    package static let rules = CommandRules(
+        tag: 49, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+
+    package let name: UserName
+    package let password: PasswordRecord
+
+    package init(_ password: PasswordRecord, of name: UserName) {
+        self.name = name
+        self.password = password
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case passwordSet = 50
+        case noSuchUser = 51
+    }
+
+    package var slot: Slot? { self.name.slot }
+
+    package func isAllowed(to proof: PersonalProof) -> Bool { proof.isFresh(of: self.name) }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard var user = try entry.view.users.user(self.name), !user.isRemoved else {
+            return .noSuchUser
+        }
+        guard user.password != self.password else { return .passwordSet }
+        user.replacePassword(with: self.password)
+        try entry.set(user)
+        return .passwordSet
+    }
+}
+
+extension SetPassword: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.name)
+        writer.write(self.password)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let name = try UserName(from: &reader)
+        self.init(try PasswordRecord(from: &reader), of: name)
+    }
+}

@@ -1,0 +1,54 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Gives a user a second factor, or takes it away. Users may do this for themselves right after they have signed in;
+/// operators can only take it away, for somebody who has lost it.
+package struct SetTwoFactor: Command {
+    package static let rules = CommandRules(
+        tag: 57, scope: .dataGroups, proposer: .operator, mayRepeat: true)
+
+    package let user: UserName
+    package let factor: TwoFactor?
+
+    package init(_ factor: TwoFactor?, of user: UserName) {
+        self.user = user
+        self.factor = factor
+    }
+
+    package enum Outcome: UInt8, CommandOutcome, SecretOutcome {
+        case twoFactorSet = 35
+        case noSuchUser = 51
+        case wrongMasterKey = 192
+        case limitReached = 5
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func isAllowed(to proof: PersonalProof) -> Bool {
+        proof.isFresh(of: self.user) || self.factor == nil && proof.isOfAdministrator
+    }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        guard try entry.view.users.user(self.user) != nil else { return .noSuchUser }
+        if let factor {
+            let refusal: Outcome? = try entry.secrets.refusal(of: factor.wrappedSecret)
+            if let refusal { return refusal }
+        }
+        try entry.set(self.factor, of: self.user)
+        entry.wakeClients(of: self.user)
+        return .twoFactorSet
+    }
+}
+
+extension SetTwoFactor: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.user)
+        writer.writeOptionalMessage(self.factor)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let user = try UserName(from: &reader)
+        self.init(try reader.readOptionalMessage(), of: user)
+    }
+}

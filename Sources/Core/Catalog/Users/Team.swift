@@ -1,0 +1,72 @@
+internal import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// A named set of users. What a user may do through a team stands in the user's own row; the team's list repeats it.
+package struct Team: Equatable, Sendable {
+    package let name: UserName
+    package let created: Timestamp
+    /// At most `CatalogLimits.usersPerTeam`, in the order of their names. Somebody in the list may have lost the role a
+    /// moment ago, and nobody with a role is missing.
+    package internal(set) var members: [TeamMember] = []
+    /// The team is gone. Its name is never given out again.
+    package internal(set) var isRemoved = false
+
+    init(name: UserName, created: Timestamp) {
+        self.name = name
+        self.created = created
+    }
+}
+
+package struct TeamMember: Equatable, Sendable {
+    package let user: UserName
+    package let role: DriveRole
+
+    package init(_ user: UserName, _ role: DriveRole) {
+        self.user = user
+        self.role = role
+    }
+}
+
+enum TeamRows: SlotRowKind {
+    static let section: UInt8 = 31
+    static let firstByte: CatalogKeys.Kind? = .team
+}
+
+extension OpenEntry {
+    func set(_ team: Team) {
+        self.put(CatalogFamilies.rows, CatalogKeys.team(team.name), team.encoded)
+    }
+}
+
+extension Team: WireMessage {
+    private static let formatVersion: UInt8 = 1
+
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(Self.formatVersion)
+        writer.write(self.name)
+        writer.write(self.created)
+        writer.writeMessages(self.members)
+        writer.write(self.isRemoved)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        try reader.readVersion(Self.formatVersion)
+        self.init(name: try UserName(from: &reader), created: try reader.readTimestamp())
+        self.members = try reader.readMessages(
+            field: "members", limit: CatalogLimits.usersPerTeam)
+        self.isRemoved = try reader.readBool()
+    }
+}
+
+extension TeamMember: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.user)
+        writer.write(self.role.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let user = try UserName(from: &reader)
+        self.init(user, try DriveRole(from: &reader))
+    }
+}

@@ -1,0 +1,47 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Notes that a session is in use, once in `CatalogLimits.sessionUseInterval` at most.
+package struct TouchUserSession: Command {
+    package static let rules = CommandRules(
+        tag: 56, scope: .dataGroups, proposer: .anyNode, mayRepeat: true)
+
+    package let user: UserName
+    package let token: SessionToken
+
+    package init(_ token: SessionToken, of user: UserName) {
+        self.user = user
+        self.token = token
+    }
+
+    package enum Outcome: UInt8, CommandOutcome {
+        case sessionTouched = 34
+        case noSuchSession = 56
+    }
+
+    package var slot: Slot? { self.user.slot }
+
+    package func apply(to entry: OpenEntry) throws(StoreError) -> Outcome {
+        let key = CatalogKeys.userSession(self.token, of: self.user.slot)
+        guard
+            var session = try entry.view.row(CatalogFamilies.rows, key, as: UserSession.self),
+            session.user == self.user
+        else { return .noSuchSession }
+        session.lastUsed = entry.now
+        try entry.slotRows.set(UserSessionRows.self, key, to: session.encoded)
+        return .sessionTouched
+    }
+}
+
+extension TouchUserSession: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.user)
+        writer.write(self.token)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let user = try UserName(from: &reader)
+        self.init(try SessionToken(from: &reader), of: user)
+    }
+}

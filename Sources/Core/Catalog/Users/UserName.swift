@@ -1,0 +1,56 @@
+package import Primitives
+internal import Wire
+
+/// The name of a user, by which they sign in, or of a team: 3 to 40 of `a-z 0-9 -`, beginning and ending with a
+/// letter or digit. It never changes, and is the name of the first drive too.
+package struct UserName: Hashable, Comparable, Sendable, CustomStringConvertible {
+    package let text: String
+    /// Everything about the user or team is in the slot of their first drive.
+    package let drive: BucketName
+
+    /// Nil unless the rules hold.
+    package init?(_ text: String) {
+        let isAllowed = text.utf8.allSatisfy {
+            (UInt8(ascii: "a")...UInt8(ascii: "z")).contains($0)
+                || (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) || $0 == UInt8(ascii: "-")
+        }
+        guard isAllowed, CatalogLimits.userNameBytes.contains(text.utf8.count),
+            let drive = BucketName(text)
+        else { return nil }
+        self.text = text
+        self.drive = drive
+    }
+
+    package var slot: Slot { self.drive.slot }
+    /// The user as the owner of buckets and access keys.
+    package var owner: OwnerID {
+        guard let owner = OwnerID(self.text) else {
+            brokenInvariant("every name of a user is that of an owner")
+        }
+        return owner
+    }
+
+    /// Names that paths of doors begin with, or that clients take for something else. A folder that
+    /// a user called `team` shares would look like the drive of a team.
+    package static let reserved: Set<String> = [
+        "api", "apps", "assets", "dav", "drives", "files", "guest",
+        "holdfast", "index-php", "login", "logout", "metrics", "nobody", "ocs", "people", "public",
+        "remote-php", "root", "shared", "static", "status-php", "system", "team", "teams", "trash",
+        "users", "webdav", "well-known", "www",
+    ]
+
+    package static func < (a: Self, b: Self) -> Bool { a.text < b.text }
+    package var description: String { self.text }
+}
+
+extension UserName: WireMessage {
+    package func encode(into writer: inout ByteWriter) { writer.writeString(self.text) }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let at = reader.offset
+        let text = try reader.readString(
+            field: "user", bounds: CatalogLimits.userNameBytes)
+        guard let name = Self(text) else { throw .invalid(field: "user", offset: at) }
+        self = name
+    }
+}

@@ -1,0 +1,90 @@
+internal import OrderedStorage
+internal import Primitives
+internal import Wire
+
+enum UserRows: SlotRowKind {
+    static let section: UInt8 = 22
+    static let firstByte: CatalogKeys.Kind? = .user
+}
+
+/// The sessions of users, by the hashes of their tokens.
+enum UserSessionRows: SlotRowKind {
+    static let section: UInt8 = 23
+    static let firstByte: CatalogKeys.Kind? = .userSession
+    static let leavesTraces = true
+
+    static func traces(
+        of key: [UInt8], _ value: [UInt8]
+    ) throws(FormatError) -> SlotRowTraces {
+        let session = try UserSession(decoding: value)
+        try self.check(key, is: CatalogKeys.userSession(session.token, of: session.user.slot))
+        return SlotRowTraces(index: [CatalogKeys.session(session.token, of: session.user)])
+    }
+
+    static func end(of value: [UInt8]) throws(FormatError) -> Timestamp? {
+        try UserSession(decoding: value).ends
+    }
+}
+
+extension CatalogKeys {
+    static let users: [UInt8] = [Kind.user.rawValue]
+
+    static func user(_ name: UserName) -> [UInt8] {
+        Self.key(.user) {
+            $0.write(name.slot.rawValue)
+            $0.writeRaw(name.text.utf8)
+        }
+    }
+
+    static func userSession(_ token: SessionToken, of slot: Slot) -> [UInt8] {
+        Self.key(.userSession) {
+            $0.write(slot.rawValue)
+            $0.writeRaw(token.sha256)
+        }
+    }
+
+    static func sessions(of user: UserName) -> [UInt8] {
+        Self.key(.sessionOfUser) { $0.write(membersOf: user.drive) }
+    }
+
+    static func session(_ token: SessionToken, of user: UserName) -> [UInt8] {
+        Self.sessions(of: user) + token.sha256
+    }
+
+    static let twoFactors: [UInt8] = [Kind.twoFactor.rawValue]
+
+    static func twoFactor(of user: UserName) -> [UInt8] {
+        Self.key(.twoFactor) {
+            $0.write(user.slot.rawValue)
+            $0.writeRaw(user.text.utf8)
+        }
+    }
+
+    /// The user in a key that `twoFactor` made.
+    static func user(ofTwoFactor key: [UInt8]) throws(FormatError) -> UserName {
+        guard let user = UserName(String(decoding: key.dropFirst(3), as: UTF8.self)) else {
+            throw .invalid(field: "user", offset: 3)
+        }
+        return user
+    }
+
+    static let teams: [UInt8] = [Kind.team.rawValue]
+
+    static func team(_ name: UserName) -> [UInt8] {
+        Self.key(.team) {
+            $0.write(name.slot.rawValue)
+            $0.writeRaw(name.text.utf8)
+        }
+    }
+
+    static func jobs(of user: UserName) -> [UInt8] {
+        Self.key(.driveJob) { $0.write(membersOf: user.drive) }
+    }
+
+    static func job(_ id: UInt64, of user: UserName) -> [UInt8] {
+        Self.key(.driveJob) {
+            $0.write(membersOf: user.drive)
+            $0.write(id)
+        }
+    }
+}

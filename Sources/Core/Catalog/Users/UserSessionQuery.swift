@@ -1,0 +1,80 @@
+package import OrderedStorage
+package import Primitives
+internal import Wire
+
+/// Asks who is signed in by a token; absent where the session has ended.
+package struct UserSessionQuery: Query {
+    package static let rules = QueryRules(tag: 50, answerTag: 50, mayAnswerFromMemory: true)
+
+    package let token: SessionToken
+    /// The token begins with it.
+    package let tokenSlot: Slot
+
+    package init(_ token: SessionToken, in slot: Slot) {
+        self.token = token
+        self.tokenSlot = slot
+    }
+
+    package var slot: Slot? { self.tokenSlot }
+
+    package func answer(from view: CatalogView) throws(StoreError) -> QueryResult<SignedInUser> {
+        let now = try view.applied()?.time ?? AppliedPosition.start.time
+        guard let found = try view.users.session(self.token, in: self.tokenSlot, at: now) else {
+            return .absent
+        }
+        return .found(
+            SignedInUser(
+                session: found.session, user: found.user,
+                hasTwoFactor: try view.users.twoFactor(of: found.user.name) != nil))
+    }
+
+    package static func withoutSecrets(_ answer: SignedInUser) -> SignedInUser {
+        SignedInUser(
+            session: answer.session, user: answer.user.withoutSecrets,
+            hasTwoFactor: answer.hasTwoFactor)
+    }
+}
+
+package struct SignedInUser: Equatable, Sendable {
+    package let session: UserSession
+    package let user: User
+    /// Whether the user has two-factor authentication turned on.
+    package let hasTwoFactor: Bool
+
+    package init(session: UserSession, user: User, hasTwoFactor: Bool = false) {
+        self.hasTwoFactor = hasTwoFactor
+        self.session = session
+        self.user = user
+    }
+
+    /// Whether the user is an administrator, and this session may act as one.
+    package var actsAsAdministrator: Bool {
+        self.user.isAdministrator && self.session.mayManageAccount
+    }
+}
+
+extension UserSessionQuery: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.token)
+        writer.write(self.tokenSlot.rawValue)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        let token = try SessionToken(from: &reader)
+        self.init(token, in: Slot(rawValue: try reader.read()))
+    }
+}
+
+extension SignedInUser: WireMessage {
+    package func encode(into writer: inout ByteWriter) {
+        writer.write(self.session)
+        writer.write(self.user)
+        writer.write(self.hasTwoFactor)
+    }
+
+    package init(from reader: inout ByteReader) throws(FormatError) {
+        self.init(
+            session: try UserSession(from: &reader), user: try User(from: &reader),
+            hasTwoFactor: try reader.readBool())
+    }
+}

@@ -1,0 +1,102 @@
+import Primitives
+
+/// Texts beyond ASCII as values of ASCII alone: strict clients refuse a head with any other byte
+/// (RFC 9110 §5.5).
+package enum HeaderText {
+    /// The value of a field as it may leave. ASCII stays as it is. Elsewhere parameters such as
+    /// `filename` get the form of RFC 8187, and any other text becomes encoded words (RFC 2047).
+    package static func ascii(_ text: String) -> String {
+        if Self.isASCII(text) { return text }
+        return Self.withExtendedParameters(text) ?? Self.encodedWords(text)
+    }
+
+    private static func isASCII(_ text: some StringProtocol) -> Bool {
+        text.utf8.allSatisfy { $0 < 0x80 }
+    }
+
+    // MARK: RFC 2047
+
+    /// What Base64 makes of these fits an encoded word, which has at most 75 characters (§2).
+    private static let bytesPerWord = 45
+
+    private static func encodedWords(_ text: String) -> String {
+        var words: [String] = []
+        var bytes: [UInt8] = []
+        for scalar in text.unicodeScalars {
+            let more = Array(String(Character(scalar)).utf8)
+            // A character never spans two words (§5).
+            if bytes.count + more.count > Self.bytesPerWord {
+                words.append("=?UTF-8?B?\(Base64.encode(bytes))?=")
+                bytes = []
+            }
+            bytes += more
+        }
+        words.append("=?UTF-8?B?\(Base64.encode(bytes))?=")
+        return words.joined(separator: " ")
+    }
+
+    // MARK: RFC 8187
+
+    /// `attachment; filename="é.txt"` gives `attachment; filename="_.txt"; filename*=UTF-8''%C3%A9.txt`.
+    /// Returns nil if a character outside the parameters' values is not ASCII.
+    private static func withExtendedParameters(_ text: String) -> String? {
+        let pieces = Self.split(text)
+        guard let value = pieces.first, Self.isASCII(value) else { return nil }
+        var written = [String(value)]
+        for piece in pieces.dropFirst() {
+            if Self.isASCII(piece) {
+                written.append(String(piece))
+                continue
+            }
+            guard let equals = piece.firstIndex(of: "="), Self.isASCII(piece[..<equals]) else {
+                return nil
+            }
+            let name = piece[..<equals].filter { $0 != " " }
+            let content = piece[piece.index(after: equals)...]
+            if name.hasSuffix("*") {
+                written.append(" \(name)=\(PercentCoding.escapeBeyondASCII(content))")
+                continue
+            }
+            written.append(" \(name)=\(Self.replacingBeyondASCII(content))")
+            let isStated = pieces.contains { $0.filter { $0 != " " }.hasPrefix("\(name)*=") }
+            if !isStated {
+                let plain = PercentCoding.encode(
+                    Array(Self.unquoted(content).utf8), keepingSlashes: false)
+                written.append(" \(name)*=UTF-8''\(String(decoding: plain, as: UTF8.self))")
+            }
+        }
+        return written.joined(separator: ";")
+    }
+
+    /// Cuts at semicolons that no quotes enclose.
+    private static func split(_ text: String) -> [Substring] {
+        var isQuoted = false
+        var isEscaped = false
+        return text.split(omittingEmptySubsequences: false) { character in
+            if isEscaped {
+                isEscaped = false
+            } else if isQuoted, character == "\\" {
+                isEscaped = true
+            } else if character == "\"" {
+                isQuoted.toggle()
+            }
+            return character == ";" && !isQuoted
+        }
+    }
+
+    /// For clients that know nothing of RFC 8187.
+    private static func replacingBeyondASCII(_ text: Substring) -> String {
+        String(text.map { $0.isASCII ? $0 : "_" })
+    }
+
+    private static func unquoted(_ text: Substring) -> String {
+        guard text.count >= 2, text.first == "\"", text.last == "\"" else { return String(text) }
+        var plain = ""
+        var isEscaped = false
+        for character in text.dropFirst().dropLast() {
+            isEscaped = character == "\\" && !isEscaped
+            if !isEscaped { plain.append(character) }
+        }
+        return plain
+    }
+}

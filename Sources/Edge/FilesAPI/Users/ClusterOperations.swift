@@ -1,0 +1,63 @@
+import Catalog
+import ChunkProtocol
+import ClusterClient
+import Formats
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import IORuntime
+import Primitives
+
+/// What administrators see of the cluster itself. Operators change it on the command line.
+enum ClusterOperations {
+    private static let timeout: Duration = .seconds(2)
+
+    static func get(_ request: FilesRequest) async throws(Problem) {
+        try UserOperations.requireAdministrator(request)
+        let overview = await request.accounts.overview(
+            by: request.exchange.loop.now + Self.timeout)
+        let repairs = overview.repairs
+        await request.respond(
+            .ok,
+            .object([
+                Member("nodes", .array(overview.nodes.map(Self.describe))),
+                Member("copies", overview.copies.map { .size(UInt64($0)) } ?? .null),
+                Member(
+                    "tolerated_losses",
+                    overview.toleratedLosses.map { .size(UInt64($0)) } ?? .null),
+                Member(
+                    "repairs",
+                    .object([
+                        Member("missing_copies", .size(repairs.copiesOwed)),
+                        Member("missing_bytes", .size(repairs.bytesOwed)),
+                        Member("chunks_with_one_copy", .size(repairs.chunksWithOneCopy)),
+                        Member("chunks_without_copy", .size(repairs.chunksWithoutCopy)),
+                        Member("chunks_unchecked", .size(repairs.chunksUnplaced)),
+                        Member("copies_made", .size(overview.copiesMade)),
+                        Member(
+                            "missing_since",
+                            overview.lackingSince.map { .text(ISOTime.text($0)) } ?? .null),
+                        Member("silent_groups", .size(UInt64(max(0, overview.silentGroups)))),
+                    ])),
+            ]))
+    }
+
+    private static func describe(_ node: ClusterOverview.Node) -> JSONValue {
+        let roles: [(NodeRoles, String)] = [(.edge, "edge"), (.meta, "meta"), (.store, "store")]
+        let disk = node.store.map { store in
+            JSONValue.object([
+                Member("size", .size(store.diskBytes)), Member("free", .size(store.freeBytes)),
+                Member("chunk_bytes", .size(store.sealedBytes)),
+                Member("chunks", .size(store.chunks)),
+            ])
+        }
+        return .object([
+            Member("id", .size(UInt64(node.id.rawValue))), Member("zone", .text(node.zone)),
+            Member("address", .text(node.address)),
+            Member("roles", .array(roles.filter { node.roles.contains($0.0) }.map { .text($0.1) })),
+            Member("draining", .bool(node.isDraining)),
+            Member("reachable", .bool(node.isReachable)),
+            Member("disk", disk ?? .null),
+        ])
+    }
+}

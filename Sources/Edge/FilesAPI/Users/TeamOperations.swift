@@ -1,0 +1,155 @@
+import Catalog
+import Formats
+import DriveAccess
+import Gateway
+import HTTPSyntax
+import Primitives
+
+/// Teams: administrators make them, and their managers choose the members.
+enum TeamOperations {
+    private static func name(_ request: FilesRequest) throws(Problem) -> UserName {
+        guard let name = UserName(request.captures[0]) else {
+            throw Problem(.notFound, "no-such-team", "This is no name of a team")
+        }
+        return name
+    }
+
+    /// The teams of the user; all teams for administrators.
+    static func list(_ request: FilesRequest) async throws(Problem) {
+        guard let user = request.signedIn?.user else { throw .notSignedIn }
+        let deadline = request.exchange.deadline
+        let teams = try await mappingErrors { () throws(AccountError) in
+            guard !user.isAdministrator else {
+                return try await request.accounts.teams(deadline: deadline)
+            }
+            var teams: [Team] = []
+            for membership in user.teams {
+                teams.append(try await request.accounts.team(membership.team, deadline: deadline))
+            }
+            return teams
+        }
+        let names = await self.displayNames(in: teams, request)
+        let documents = teams.map { self.describe($0, displayNames: names) }
+        await request.respond(.ok, .object([Member("teams", .array(documents))]))
+    }
+
+    static func get(_ request: FilesRequest) async throws(Problem) {
+        let name = try self.name(request)
+        guard let user = request.signedIn?.user else { throw .notSignedIn }
+        guard user.isAdministrator || user.teams.contains(where: { $0.team == name }) else {
+            throw Problem(AccountError.noSuchTeam(name))
+        }
+        let team = try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.team(name, deadline: request.exchange.deadline)
+        }
+        let names = await self.displayNames(in: [team], request)
+        await request.respond(.ok, self.describe(team, displayNames: names))
+    }
+
+    /// Members of a team know each other, and what they want to be called.
+    private static func displayNames(
+        in teams: [Team], _ request: FilesRequest
+    ) async -> [UserName: String] {
+        await request.accounts.displayNames(
+            of: Set(teams.flatMap(\.members).map(\.user)), deadline: request.exchange.deadline)
+    }
+
+    private static func describe(
+        _ team: Team, displayNames: [UserName: String]
+    ) -> JSONValue {
+        .object([
+            Member("name", .text(team.name.text)),
+            Member("created_at", .text(ISOTime.text(team.created))),
+            Member(
+                "members",
+                .array(
+                    team.members.map {
+                        .object([
+                            Member("username", .text($0.user.text)),
+                            Member("display_name", .text(displayNames[$0.user] ?? "")),
+                            Member("role", .text("\($0.role)")),
+                        ])
+                    })),
+        ])
+    }
+
+    static func create(_ request: FilesRequest) async throws(Problem) {
+        try UserOperations.requireAdministrator(request)
+        let document = try await request.document()
+        let name = try document.user("name")
+        let quota = try document.number("quota_bytes")
+        do throws(AccountError) {
+            try await request.accounts.createTeam(
+                name, quotaBytes: quota, by: request.right, deadline: request.exchange.deadline)
+        } catch {
+            var problem = Problem(error)
+            if problem.field == "username" { problem.field = "name" }
+            throw problem
+        }
+        await request.respond(.created, .object([Member("name", .text(name.text))]))
+    }
+
+    static func remove(_ request: FilesRequest) async throws(Problem) {
+        try UserOperations.requireAdministrator(request)
+        let name = try self.name(request)
+        let heir = try UserOperations.heir(request)
+        try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.removeTeam(
+                name, heir: heir, by: request.right, deadline: request.exchange.deadline)
+        }
+        await request.respond(.noContent)
+    }
+
+    /// Gives somebody a role in the team, or another one.
+    static func setMember(_ request: FilesRequest) async throws(Problem) {
+        let (team, user) = (try self.name(request), try self.member(request))
+        guard let role = try await request.document().role("role") else {
+            throw .invalid("role", "role is missing")
+        }
+        try await self.set(role, of: user, in: team, request)
+    }
+
+    /// Takes somebody out of the team. Everybody may leave.
+    static func removeMember(_ request: FilesRequest) async throws(Problem) {
+        try await self.set(
+            nil, of: try self.member(request), in: try self.name(request), request)
+    }
+
+    private static func member(_ request: FilesRequest) throws(Problem) -> UserName {
+        guard let user = UserName(request.captures[1]) else {
+            throw Problem(.notFound, "no-such-user", "This is no name of a user")
+        }
+        return user
+    }
+
+    private static func set(
+        _ role: DriveRole?, of user: UserName, in team: UserName, _ request: FilesRequest
+    ) async throws(Problem) {
+        try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.setRole(
+                role, of: user, in: team, by: request.right,
+                deadline: request.exchange.deadline)
+        }
+        // Managers of the team see it in its drive, and the user in theirs.
+        if role == nil { request.audit(.memberRemoved, user, in: team.drive) }
+        request.audit(.userChanged, team, in: user.drive)
+        await request.respond(.noContent)
+    }
+
+    /// Gives the team another drive.
+    static func createDrive(_ request: FilesRequest) async throws(Problem) {
+        try UserOperations.requireAdministrator(request)
+        let team = try self.name(request)
+        let document = try await request.document()
+        guard let drive = BucketName(try document.requiredText("name")) else {
+            throw .invalid("name", "name must be 3 to 40 of a-z, 0-9 and -")
+        }
+        let quota = try document.number("quota_bytes")
+        try await mappingErrors { () throws(AccountError) in
+            try await request.accounts.createDrive(
+                drive, of: team, quotaBytes: quota, by: request.right,
+                deadline: request.exchange.deadline)
+        }
+        await request.respond(.created, .object([Member("name", .text(drive.text))]))
+    }
+}

@@ -1,0 +1,348 @@
+import Cryptography
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+
+/// One request at a door, its deadline, and its response with the fields that every response has.
+/// It belongs to the connection's task.
+package final class APIExchange {
+    package let request: HTTPRequest
+    package private(set) var head: RequestHead
+    /// `/BUCKET/KEY` as it was sent, not decoded, even if the host names the bucket.
+    package let path: ArraySlice<UInt8>
+    package let id: RequestID
+    /// For metadata. The transport's least rate bounds the time that a body takes.
+    package let deadline: Instant
+    /// The loop that the request is served on.
+    package let loop: any EventLoop
+    /// The request's authorization. Bodies stop in both directions once it is revoked.
+    package let lease: AccessLease
+
+    /// Of the response; nil before there is one.
+    package private(set) var status: Status?
+    package private(set) var receivedBytes: UInt64 = 0
+    package private(set) var sentBytes: UInt64 = 0
+    /// `sentBytes`, plus the bytes of a write that failed, some of which may have arrived.
+    package private(set) var offeredBytes: UInt64 = 0
+    /// For the log: why the request was refused or its response cut.
+    package private(set) var cause: String?
+
+    /// Told how many bytes of a body have moved; returns how long the transfer must pause. Nil: it has no limit.
+    package var pace: ((Int) -> Duration?)?
+
+    /// Called before a response with stored bytes begins. Returns a refusal to prevent it.
+    package var admitDownload: ((PlannedDownload) async -> Refusal?)?
+
+    /// What the fields of an object's response take.
+    private static let defaultHeaderBytes = 640
+    /// The most that is sent between two validations of the lease, however slow the client is.
+    private static let maxWriteBytes = 256 << 10
+
+    private let exchange: HTTPExchange
+    /// `Server` and `x-amz-id-2`.
+    private var commonHeaders: HeaderBlock
+
+    /// - Parameter bucket: the bucket that the host names; nil where the path names it.
+    package init(
+        _ request: HTTPRequest, _ exchange: HTTPExchange, id: RequestID, deadline: Instant,
+        commonHeaders: HeaderBlock, bucket: String? = nil
+    ) {
+        self.request = request
+        self.head = request.head
+        self.path =
+            bucket.map { (Array("/\($0)".utf8) + request.head.path)[...] } ?? request.head.path
+        self.exchange = exchange
+        self.id = id
+        self.deadline = deadline
+        self.commonHeaders = commonHeaders
+        self.loop = exchange.loop
+        self.lease = AccessLease(on: exchange.loop)
+    }
+
+    /// The fields that are the same in every response of a process.
+    package static func commonHeaders(of node: NodeID) -> HeaderBlock {
+        var headers = HeaderBlock()
+        headers.addChecked("Server", "Holdfast")
+        // A cached response that does not name the page's origin is of no use to its scripts.
+        headers.addChecked("Vary", "Origin")
+        // Browsers must believe the stored type, and never guess that an object is a script.
+        headers.addChecked("X-Content-Type-Options", "nosniff")
+        headers.addChecked("x-amz-server-side-encryption", "AES256")
+        headers.addChecked(
+            "x-amz-id-2", RequestID(incarnation: 0, count: 0, node: node).host)
+        return headers
+    }
+
+    /// The fields that a response begins with.
+    package func makeHeaders() -> HeaderBlock {
+        var headers = HeaderBlock(capacityBytes: Self.defaultHeaderBytes)
+        headers.add(self.commonHeaders)
+        headers.addChecked("x-amz-request-id", self.id.text)
+        return headers
+    }
+
+    /// `/BUCKET` where the host names the bucket, and nothing else.
+    package var bucketPrefix: ArraySlice<UInt8> {
+        self.path.dropLast(self.request.head.path.count)
+    }
+
+    /// The URL of something in a bucket, by the host and in the form that the client uses.
+    ///
+    /// - Parameter path: `/BUCKET/KEY`, percent-encoded.
+    package func url(of path: String) -> String {
+        let scheme = self.request.isSecure ? "https" : "http"
+        let host = String(decoding: self.head.host ?? [], as: UTF8.self)
+        return "\(scheme)://\(host)\(path.dropFirst(self.bucketPrefix.count))"
+    }
+
+    /// Adds the `x-amz-` parameters of the URL as headers, after its signature was verified.
+    func addSignedParameters() throws(Refusal) {
+        self.head = try self.head.addingSignedParameters()
+    }
+
+    /// Continues as if the request had sent a token from its body in `Authorization`. A token that
+    /// can't be a header's value is ignored.
+    package func addBearerToken(_ token: String) {
+        guard token.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else { return }
+        let header = (name: Array("authorization".utf8), value: Array("Bearer \(token)".utf8))
+        self.head = self.head.adding([header]) ?? self.head
+    }
+
+    /// Adds fields to every response to this request, errors included.
+    package func extendHeaders(_ add: (inout HeaderBlock) -> Void) { add(&self.commonHeaders) }
+
+    /// Requires that the request's credential stays valid for as long as the request runs.
+    ///
+    /// - Parameter check: Authenticates again. `false` or a client error revokes the lease.
+    package func requireCredential(
+        hasGracePeriod: Bool = false,
+        _ check: @escaping @Sendable (_ deadline: Instant) async throws -> Bool
+    ) {
+        self.lease.require(.credential, hasGracePeriod: hasGracePeriod) { deadline in
+            do { return try await check(deadline) } catch let refusal as Refusal
+                where refusal.status.rawValue < 500
+            {
+                return false
+            }
+        }
+    }
+
+    /// Whether this is a long poll or a WebSocket that has waited since it was authenticated.
+    var hasWaited: Bool { self.request.heldUntil != nil || self.status == .switchingProtocols }
+
+    // MARK: The request's body
+
+    func readBody(upTo limit: Int) async throws(BodyError) -> [UInt8] {
+        let bytes: [UInt8]
+        do throws(HTTPExchangeError) { bytes = try await self.exchange.readBody(upTo: limit) } catch
+        {
+            throw BodyError(error)
+        }
+        try await self.received(bytes.count)
+        return bytes
+    }
+
+    func readBody(into bytes: inout [UInt8], at part: Range<Int>) async throws(BodyError) -> Int {
+        let count: Int
+        do throws(HTTPExchangeError) {
+            count = try await self.exchange.readBody(into: &bytes, at: part)
+        } catch { throw BodyError(error) }
+        try await self.received(count)
+        return count
+    }
+
+    /// Validates the lease after the read, since a client may hold back its body for a long time.
+    private func received(_ count: Int) async throws(BodyError) {
+        self.receivedBytes += UInt64(count)
+        await self.moved(count)
+        do throws(AccessError) { try await self.lease.validate() } catch {
+            throw error == .forbidden ? .revoked : .unavailable("\(error)")
+        }
+    }
+
+    // MARK: The response
+
+    /// Whether the client waits, and the request will come again.
+    package private(set) var isHeld = false
+
+    /// See `HTTPExchange.hold`.
+    package func hold(until limit: Instant) -> HeldRequest? {
+        let held = self.exchange.hold(until: limit)
+        self.isHeld = held != nil
+        return held
+    }
+
+    /// Answers with a whole body. If the client is gone, nothing happens.
+    package func respond(_ status: Status, _ headers: HeaderBlock, body: [UInt8] = []) async {
+        self.status = status
+        let response = OutgoingResponse(status, headers: headers)
+        do throws(HTTPExchangeError) {
+            try await self.exchange.respond(response, body: body)
+            if self.head.method != .head { self.sentBytes += UInt64(body.count) }
+        } catch {
+            self.cause = "\(error)"
+        }
+    }
+
+    /// Answers with a refusal.
+    ///
+    /// - Parameter document: makes the body, in the door's own protocol.
+    package func refuse(
+        _ refusal: Refusal, contentType: String, document: () -> [UInt8]
+    ) async {
+        self.cause = refusal.cause
+        var headers = self.makeHeaders()
+        let wait = refusal.retryAfterSeconds ?? (refusal.status == .unavailable ? 1 : nil)
+        if let wait { headers.add("Retry-After", number: wait) }
+        if let size = refusal.unsatisfiedSize { headers.add(.unsatisfied(size: size)) }
+        if let marker = refusal.deleteMarker { headers.add(deleteMarker: marker) }
+        if let time = refusal.lastModified { headers.add("Last-Modified", date: time) }
+        if let methods = refusal.allowedMethods { headers.addChecked("Allow", methods) }
+        guard !refusal.status.forbidsBody else {
+            await self.respond(refusal.status, headers)
+            return
+        }
+        headers.addChecked("Content-Type", contentType)
+        await self.respond(refusal.status, headers, body: document())
+    }
+
+    /// Answers with ranges of an object. Throws if the first bytes cannot be read. A later fault
+    /// cuts the connection, so that no client takes a part for the whole.
+    package func stream(
+        _ status: Status, _ headers: HeaderBlock, _ body: OutgoingRanges, of reader: ObjectReader
+    ) async throws(Refusal) {
+        let parts: [MultipartRanges.Part]
+        let suffix: [UInt8]
+        switch body {
+        case .one(let range):
+            parts = [MultipartRanges.Part(prefix: [], range: range)]
+            suffix = []
+        case .several(let ranges):
+            parts = ranges.parts
+            suffix = ranges.suffix
+        }
+        for (position, part) in parts.enumerated() {
+            reader.restrict(to: part.range)
+            var slice: ArraySlice<UInt8>?
+            do throws(AccessError) { slice = try await reader.next() } catch {
+                guard position > 0 else { throw Refusal(of: error) }
+                return self.cut("\(error)")
+            }
+            do throws(HTTPExchangeError) {
+                if position == 0 {
+                    self.status = status
+                    try self.exchange.start(
+                        OutgoingResponse(status, headers: headers), length: body.lengthBytes)
+                }
+                try await self.write(part.prefix[...])
+                // Taken out, so that what is sent is not held while the next is fetched.
+                while let bytes = slice.take() {
+                    try await self.write(bytes)
+                    do throws(AccessError) { slice = try await reader.next() } catch {
+                        return self.cut("\(error)")
+                    }
+                }
+            } catch {
+                self.cause = "\(error)"
+                return
+            }
+        }
+        do throws(HTTPExchangeError) {
+            try await self.write(suffix[...])
+            try self.exchange.finish()
+        } catch {
+            self.cause = "\(error)"
+        }
+    }
+
+    /// Answers with a body that is made while it is sent. Throws if its first bytes can't be made. A later fault cuts the
+    /// connection, so that no client takes a part for the whole.
+    ///
+    /// - Parameters:
+    ///   - lengthBytes: nil if the length isn't known.
+    ///   - next: returns the next bytes; nil at the end.
+    package func stream(
+        _ status: Status, _ headers: HeaderBlock, lengthBytes: UInt64?,
+        _ next: () async throws(Refusal) -> ArraySlice<UInt8>?
+    ) async throws(Refusal) {
+        var slice = try await next()
+        do throws(HTTPExchangeError) {
+            self.status = status
+            try self.exchange.start(OutgoingResponse(status, headers: headers), length: lengthBytes)
+            while let bytes = slice.take() {
+                try await self.write(bytes)
+                do throws(Refusal) { slice = try await next() } catch {
+                    return self.cut(error.cause ?? error.message)
+                }
+            }
+            try self.exchange.finish()
+        } catch {
+            self.cause = "\(error)"
+        }
+    }
+
+    /// Goes on in WebSocket. Throws unless the client has asked for it.
+    package func switchToWebSocket() async throws(Refusal) -> WebSocketConnection? {
+        let headers = self.head.headers
+        guard self.head.method == .get, headers.text("upgrade")?.lowercased() == "websocket",
+            headers.text("sec-websocket-version") == "13",
+            let key = headers.text("sec-websocket-key")
+        else { throw Refusal(.invalidRequest, "This path speaks only WebSocket, version 13") }
+        var answer = HeaderBlock()
+        answer.addChecked("Upgrade", "websocket")
+        answer.addChecked("Sec-WebSocket-Accept", Self.webSocketProof(of: key))
+        self.status = .switchingProtocols
+        do throws(HTTPExchangeError) {
+            return try await self.exchange.switchToWebSocket(answer)
+        } catch {
+            self.cause = "\(error)"
+            return nil
+        }
+    }
+
+    /// Shows that the server has read the request (RFC 6455 §4.2.2).
+    private static func webSocketProof(of key: String) -> String {
+        Base64.encode(SHA1.hash(Array("\(key)258EAFA5-E914-47DA-95CA-C5AB0DC85B11".utf8)))
+    }
+
+    private func write(_ bytes: consuming ArraySlice<UInt8>) async throws(HTTPExchangeError) {
+        var rest = consume bytes
+        while !rest.isEmpty {
+            do throws(AccessError) { try await self.lease.validate() } catch {
+                self.exchange.abort()
+                throw .aborted("\(error)")
+            }
+            let count = min(rest.count, Self.maxWriteBytes)
+            self.offeredBytes += UInt64(count)
+            try await self.exchange.write(rest.prefix(count))
+            rest = rest.count > count ? rest.dropFirst(count) : []
+            self.sentBytes += UInt64(count)
+            await self.moved(count)
+        }
+    }
+
+    private func moved(_ count: Int) async {
+        guard let pause = self.pace?(count) else { return }
+        do { try await self.loop.sleep(for: pause) } catch {
+            // The connection ends anyway.
+        }
+    }
+
+    private func cut(_ cause: String) {
+        self.cause = cause
+        self.exchange.abort()
+    }
+
+    /// Answers HEAD, where `length` is that of the body that GET would have.
+    package func respondToHead(_ status: Status, _ headers: HeaderBlock, length: UInt64) {
+        self.status = status
+        do throws(HTTPExchangeError) {
+            try self.exchange.start(OutgoingResponse(status, headers: headers), length: length)
+            try self.exchange.finish()
+        } catch {
+            self.cause = "\(error)"
+        }
+    }
+}

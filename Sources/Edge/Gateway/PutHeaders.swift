@@ -1,0 +1,129 @@
+import Catalog
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+
+extension PutOptions {
+    /// Reads the fields of a PUT at any door: what to store with the bytes, on which condition, and
+    /// what is stated of the body.
+    package init(_ head: RequestHead) throws(Refusal) {
+        self.init()
+        self.attributes = try ObjectAttributes(head.headers)
+        self.precondition = try ObjectPrecondition(head.headers)
+        self.stated.sizeBytes = head.contentLength
+        if let text = head.headers.text("content-md5") {
+            guard let digest = Base64.decode(text), digest.count == 16 else {
+                throw Refusal(.invalidDigest)
+            }
+            self.stated.md5 = digest
+        }
+    }
+}
+
+extension ObjectAttributes {
+    /// Fields that are stored with an object and returned with it, by their names.
+    private static let stored: [StaticString] = [
+        "cache-control", "content-disposition", "content-encoding", "content-language", "expires",
+    ]
+    private static let metadataPrefix = Array("x-amz-meta-".utf8)
+
+    package init(_ headers: Headers) throws(Refusal) {
+        self.init()
+        if let value = headers.combined("content-type"), !value.isEmpty {
+            let text = try Self.text(value[...], of: "content-type")
+            guard text.utf8.count <= CatalogLimits.contentTypeBytes else {
+                throw Refusal(.invalidArgument, "The content type is too long")
+            }
+            self.contentType = text
+        }
+        for name in Self.stored {
+            guard let value = headers.combined(name) else { continue }
+            var text = try Self.text(value[...], of: "\(name)")
+            if name.description == "content-encoding" { text = Self.withoutChunking(text) }
+            if text.isEmpty { continue }
+            self.headers.append(ObjectHeader(name: "\(name)", value: text))
+        }
+        for index in 0..<headers.count {
+            let name = headers.name(at: index)
+            guard name.starts(with: Self.metadataPrefix) else { continue }
+            let word = String(decoding: name.dropFirst(Self.metadataPrefix.count), as: UTF8.self)
+            let value = try Self.text(headers.value(at: index), of: "x-amz-meta-\(word)")
+            // A field on several lines is one field; that is how it was signed.
+            if let place = self.metadata.firstIndex(where: { $0.name == word }) {
+                let first = self.metadata[place].value
+                self.metadata[place] = ObjectHeader(name: word, value: "\(first),\(value)")
+            } else {
+                self.metadata.append(ObjectHeader(name: word, value: value))
+            }
+        }
+        guard ObjectHeader.sizeBytes(of: self.metadata) <= CatalogLimits.userMetadataBytes else {
+            throw Refusal(.metadataTooLarge)
+        }
+        guard ObjectHeader.sizeBytes(of: self.headers) <= CatalogLimits.storedHeadersBytes else {
+            throw Refusal(.metadataTooLarge, "The headers to be stored are too long")
+        }
+    }
+
+    private static func text(
+        _ value: ArraySlice<UInt8>, of name: String
+    ) throws(Refusal) -> String {
+        guard let text = String(validating: value, as: UTF8.self) else {
+            throw Refusal(.invalidArgument, "\(name) is not UTF-8")
+        }
+        return text
+    }
+
+    /// Removes `aws-chunked`, which describes the request and not the object. Everything else stays
+    /// as it was signed.
+    private static func withoutChunking(_ value: String) -> String {
+        let codings = value.split(separator: ",", omittingEmptySubsequences: false)
+        let kept = codings.filter { $0.trimming(" ").lowercased() != "aws-chunked" }
+        return kept.count == codings.count
+            ? value : String(Substring(kept.joined(separator: ",")).trimming(" "))
+    }
+}
+
+extension RequestHead {
+    /// Whether the body has a content coding other than `identity`.
+    package var hasContentEncoding: Bool {
+        guard let value = self.headers.combined("content-encoding") else { return false }
+        return ObjectAttributes.isEncoding(String(decoding: value, as: UTF8.self))
+    }
+}
+
+extension Substring {
+    fileprivate func trimming(_ blank: Character) -> Substring {
+        var text = self
+        while text.first == blank { text.removeFirst() }
+        while text.last == blank { text.removeLast() }
+        return text
+    }
+}
+
+extension ObjectPrecondition {
+    /// Reads the conditions of a write. The catalog checks one condition when it applies the write;
+    /// this refuses what the catalog could not check.
+    package init(_ headers: Headers) throws(Refusal) {
+        guard let conditions = Conditions(headers) else {
+            throw Refusal(.invalidArgument, "A conditional header is malformed")
+        }
+        let unsupported = Refusal(
+            .notImplemented, "Writes take one of If-Match and If-None-Match, with one tag or *")
+        guard conditions.unmodifiedSince == nil else { throw unsupported }
+        switch (conditions.match, conditions.noneMatch) {
+        case (nil, nil): self = .none
+        case (nil, .any): self = .absent
+        case (.any, nil): self = .present
+        case (.tags(let tags), nil):
+            guard tags.count == 1, let tag = tags.first, !tag.isWeak,
+                let stored = ObjectETag(tag.opaque)
+            else { throw unsupported }
+            self = .matches(stored)
+        case (nil, .tags(let tags)):
+            guard tags.count == 1, let tag = tags.first, let stored = ObjectETag(tag.opaque)
+            else { throw unsupported }
+            self = .differs(stored)
+        case (.some, .some): throw unsupported
+        }
+    }
+}

@@ -1,0 +1,44 @@
+import HTTPSyntax
+import HTTPTransport
+
+/// The cookie that holds a browser's session token.
+///
+/// Pages in buckets are served from subdomains, and may set cookies for the parent domain. Such a
+/// cookie would sign the visitor in to the page author's account. Browsers accept a `__Host-` cookie
+/// only from the host itself, and only over HTTPS (RFC 6265bis §4.1.3.2), which may end at a proxy.
+/// So the name without that prefix is used only on hosts that can't be a cookie's parent domain: IP
+/// addresses, and names without a dot, such as `localhost`.
+package struct SessionCookie {
+    private let isPrefixed: Bool
+
+    /// - Parameter host: The request's `Host` header.
+    package init(host: ArraySlice<UInt8>?, isSecure: Bool) {
+        let dot = UInt8(ascii: ".")
+        let name = (host ?? []).prefix { $0 != UInt8(ascii: ":") }
+        let isAddress = name.allSatisfy { $0 == dot || (0x30...0x39).contains($0) }
+        self.isPrefixed = isSecure || name.contains(dot) && !isAddress
+    }
+
+    package init(for request: HTTPRequest) {
+        self.init(host: request.head.host, isSecure: request.isSecure)
+    }
+
+    private var name: String { self.isPrefixed ? "__Host-holdfast-session" : "holdfast-session" }
+
+    /// Returns the value of the `Set-Cookie` header that stores a token.
+    package func header(token: String) -> String {
+        "\(self.name)=\(token); Path=/; HttpOnly; SameSite=Strict"
+            + "; Max-Age=\(UserAuthenticator.lifetimeSeconds)"
+            + (self.isPrefixed ? "; Secure" : "")
+    }
+
+    /// Returns the token in a `Cookie` header, or `nil` unless there is exactly one. We set only one,
+    /// so a second was planted.
+    package func token(in header: String) -> String? {
+        let prefix = Array("\(self.name)=".utf8)
+        let cookies = header.utf8.split(separator: UInt8(ascii: ";"))
+            .map { $0.drop { $0 == UInt8(ascii: " ") } }.filter { $0.starts(with: prefix) }
+        guard cookies.count == 1 else { return nil }
+        return String(decoding: cookies[0].dropFirst(prefix.count), as: UTF8.self)
+    }
+}

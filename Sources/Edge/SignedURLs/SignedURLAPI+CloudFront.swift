@@ -1,0 +1,191 @@
+import Catalog
+import ClusterClient
+import Cryptography
+import Gateway
+import HTTPSyntax
+import HTTPTransport
+import IORuntime
+import ObjectAccess
+import Primitives
+import Signing
+import Synchronization
+
+/// Links that an owner signs for CloudFront, with a key of their own: `/BUCKET/KEY` with
+/// `Key-Pair-Id` in the query, or with CloudFront's cookies.
+extension SignedURLAPI {
+    /// Whether a request is for this door although its path is one of S3.
+    ///
+    /// A browser sends cookies with every request, so they count only if the request has no other
+    /// signature.
+    package static func isSignedForCloudFront(_ head: RequestHead) -> Bool {
+        if let query = head.query, Self.names(Self.keyParameter, in: query) { return true }
+        guard head.method == .get || head.method == .head,
+            head.headers.all("cookie").contains(where: { $0.contains(subsequence: Self.keyCookie) })
+        else { return false }
+        return !Self.isSignedForS3(head)
+    }
+
+    private static let keyParameter = Array("Key-Pair-Id=".utf8)
+    private static let keyCookie = Array("CloudFront-Key-Pair-Id=".utf8)
+
+    /// With a signature of version 4 or 2.
+    private static func isSignedForS3(_ head: RequestHead) -> Bool {
+        if head.headers.contains("authorization") { return true }
+        guard let query = head.query else { return false }
+        return Self.s3Parameters.contains { Self.names($0, in: query) }
+    }
+
+    private static let s3Parameters = ["X-Amz-Algorithm=", "X-Amz-Signature=", "AWSAccessKeyId="]
+        .map { Array($0.utf8) }
+
+    private static func names(_ parameter: [UInt8], in query: ArraySlice<UInt8>) -> Bool {
+        query.starts(with: parameter)
+            || query.contains(subsequence: [UInt8(ascii: "&")] + parameter)
+    }
+
+    package func respond(toSignedForCloudFront exchange: APIExchange) async {
+        do throws(Refusal) {
+            guard !Self.isSignedForS3(exchange.head) else {
+                throw Refusal(
+                    .invalidRequest, "Signed for S3 and for CloudFront: only one is allowed")
+            }
+            try await self.followSigned(exchange)
+        } catch {
+            await self.refuse(error, exchange)
+        }
+    }
+
+    private func followSigned(_ exchange: APIExchange) async throws(Refusal) {
+        let head = exchange.head
+        let now = self.environment.wallClock
+        let request = CloudFrontRequest(
+            method: head.method.description, host: Array(head.host ?? []), rawPath: head.path,
+            client: IPAddress(exchange.request.remoteAddress.host), now: now)
+        let (claim, signer) = try await self.authenticClaim(request, exchange)
+        try self.cluster.clock.mustBeFitForEdges()
+        let policy: CloudFrontPolicy
+        do throws(LinkRefusal) { policy = try claim.policy() } catch { throw self.refused(error) }
+        if let refusal = claim.refusal(of: request, by: policy) { throw self.refused(refusal) }
+
+        let rawName = exchange.path.dropFirst()
+        let (bucket, key) = try Self.target(rawName)
+        guard signer.grant.covers(PercentCoding.decode(rawName) ?? []) else {
+            throw self.refused(.beyondGrant)
+        }
+        let object = ObjectName(bucket: bucket, key: key)
+        try await self.checkAccess(of: claim, signer, to: object, request, exchange.deadline)
+        exchange.requireCredential(hasGracePeriod: true) { deadline in
+            let current = try await self.signers.signers(deadline: deadline)[claim.keyID]
+            guard current?.publicKey.bytes == signer.publicKey.bytes else { return false }
+            try await self.checkAccess(of: claim, signer, to: object, request, deadline)
+            return true
+        }
+        self.metrics.allowed()
+        var response = ObjectResponse()
+        response.overrides =
+            try Self.overrides(head.query, claim.coverage(of: request, by: policy)) + [
+                ("cache-control", Self.freshness(until: policy.expirySeconds, now))
+            ]
+        response.age = .bounded
+        response.ranges = .several
+        try await response.serve(
+            HashedObject(key, in: bucket), of: self.access, to: exchange)
+    }
+
+    /// Throws unless the signer owns the object's bucket and is enabled, and the URL isn't revoked.
+    private func checkAccess(
+        of claim: CloudFrontClaim, _ signer: Signer, to object: ObjectName,
+        _ request: CloudFrontRequest, _ deadline: Instant
+    ) async throws(Refusal) {
+        let scope: LinkScope
+        do throws(AccessError) {
+            scope = try await self.scopes.scope(of: object.bucket, deadline: deadline)
+        } catch { throw Refusal(of: error) }
+        let mayRead = Authority.allows(
+            Principal(signer.grant.owner), to: "GetObject", .object(object),
+            ownedBy: scope.bucket.owner)
+        guard mayRead else { throw self.refused(.beyondGrant) }
+        let isRevoked =
+            !scope.revoked.isEmpty
+            && scope.revoked.contains(claim.number(for: request, sha256: SHA256.hash))
+        if isRevoked || scope.isSuspended { throw self.refused(.revoked) }
+    }
+
+    /// The headers that the URL sets in place of stored ones, as far as the signer allows it. A
+    /// client that completes a pattern may name the download, but not turn it into a page.
+    private static func overrides(
+        _ query: ArraySlice<UInt8>?, _ coverage: CloudFrontClaim.QueryCoverage
+    ) throws(Refusal) -> [(name: String, value: String)] {
+        switch coverage {
+        case .none: []
+        case .byPattern:
+            try ResponseOverrides.read(query).filter { $0.name == "content-disposition" }
+        case .signed: try ResponseOverrides.read(query).filter { $0.name != "cache-control" }
+        }
+    }
+
+    /// The request's signature, if a key that the cluster knows made it.
+    private func authenticClaim(
+        _ request: CloudFrontRequest, _ exchange: APIExchange
+    ) async throws(Refusal) -> (CloudFrontClaim, Signer) {
+        let read: CloudFrontClaim?
+        do throws(LinkRefusal) {
+            read = try CloudFrontClaim.read(
+                rawQuery: exchange.head.query.map { Array($0) },
+                cookies: exchange.head.headers.all("cookie"))
+        } catch { throw self.refused(error) }
+        guard let claim = read else { throw Refusal(.forbidden) }
+        let signers: SignerKeys.Signers
+        do throws(ClusterError) {
+            signers = try await self.signers.signers(deadline: exchange.deadline)
+        } catch { throw Refusal(of: error) }
+        guard let signer = signers[claim.keyID] else {
+            throw self.refused(.unknownSigner(claim.keyID))
+        }
+        guard self.provenClaims.holds(claim, signer, for: request) else {
+            throw self.refused(.badSignature)
+        }
+        return (claim, signer)
+    }
+}
+
+/// Signatures for CloudFront that were checked and are valid, by a digest of everything that
+/// decides it.
+final class ProvenClaims: Sendable {
+    /// Remembered together; when there are more, all are forgotten. About 64 bytes each.
+    private static let most = 16_384
+
+    private let names = Mutex<Set<[UInt8]>>([])
+
+    func holds(_ claim: CloudFrontClaim, _ signer: Signer, for request: CloudFrontRequest) -> Bool {
+        let texts = claim.signedTexts(for: request)
+        // If the key's grant demands SHA-256, the URL must not choose the weaker hash.
+        let hash: SignerPublicKey.Hash =
+            signer.grant.onlySHA256 || claim.namesSHA256 ? .sha256 : .sha1
+        var writer = ByteWriter(capacity: 2_048)
+        writer.writeBytes(signer.publicKey.bytes)
+        writer.write(hash == .sha256)
+        writer.writeBytes(claim.signature)
+        writer.writeBytes(texts[0])
+        let name = SHA256.hash(writer.bytes)
+        if self.names.withLock({ $0.contains(name) }) { return true }
+        let holds = texts.contains {
+            signer.publicKey.isValid(signature: claim.signature, of: $0, hash)
+        }
+        guard holds else { return false }
+        self.names.withLock { names in
+            if names.count >= Self.most { names.removeAll() }
+            names.insert(name)
+        }
+        return true
+    }
+}
+
+extension ArraySlice<UInt8> {
+    fileprivate func contains(subsequence: [UInt8]) -> Bool {
+        guard let first = subsequence.first else { return true }
+        return self.indices.contains { place in
+            self[place] == first && self[place...].starts(with: subsequence)
+        }
+    }
+}

@@ -1,0 +1,128 @@
+import Catalog
+import Formats
+import Gateway
+import HTTPSyntax
+import ObjectAccess
+import Primitives
+import Signing
+
+/// The owner of a bucket revokes links into it by signed requests.
+extension SignedURLAPI {
+    /// `POST /f/BUCKET/KEY?revoke=link&hf-policy=…&hf-signature=…`: revokes this link.
+    func revokeLink(_ exchange: APIExchange) async throws(Refusal) {
+        let requester = try await self.authenticator.authenticate(exchange)
+        let link = try await self.authenticLink(exchange)
+        let bucket = try await self.ownBucket(of: link.policy.path, requester, exchange)
+        try await self.revoke(
+            RevokedLink(
+                expirySeconds: link.policy.expirySeconds, number: link.policy.id.rawValue),
+            in: bucket, exchange)
+    }
+
+    /// `POST /f/BUCKET/KEY?revoke=signed&number=HEX&until=SECONDS`: revokes URLs that were signed
+    /// for CloudFront, by the number of their terms. There may be no such URL: the list belongs to
+    /// the owner.
+    func revokeSigned(
+        _ rawPath: ArraySlice<UInt8>, _ revoked: RevokedLink, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        let requester = try await self.authenticator.authenticate(exchange)
+        guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
+        let bucket = try await self.ownBucket(of: .exact(path), requester, exchange)
+        try await self.revoke(revoked, in: bucket, exchange)
+    }
+
+    private func revoke(
+        _ revoked: RevokedLink, in bucket: BucketName, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        let outcome: Buckets.LinkRevocation
+        do throws(AccessError) {
+            outcome = try await self.access.buckets.revoke(
+                revoked, in: bucket, deadline: exchange.deadline)
+        } catch { throw Refusal(of: error) }
+        self.scopes.forget(bucket)
+        guard outcome == .revoked else {
+            throw Refusal(
+                .invalidRequest,
+                "Bucket \(bucket) remembers as many revoked links as it may; withdraw all of "
+                    + "its links")
+        }
+        await Self.respond(["revoked": .text("\(LinkID(revoked.number))")], to: exchange)
+    }
+
+    /// `POST /f/BUCKET?revoke=all`: revokes every link into the bucket that was made so far.
+    func revokeAllLinks(
+        _ rawPath: ArraySlice<UInt8>, _ exchange: APIExchange
+    ) async throws(Refusal) {
+        let requester = try await self.authenticator.authenticate(exchange)
+        guard let path = PercentCoding.decode(rawPath) else { throw Refusal(.malformedTarget) }
+        guard !path.dropLast().contains(UInt8(ascii: "/")) else {
+            throw Refusal(.invalidArgument, "All links are those of a bucket, not of a key")
+        }
+        let bucket = try await self.ownBucket(of: .prefix(path), requester, exchange)
+        do throws(AccessError) {
+            try await self.access.buckets.revokeAllLinks(into: bucket, deadline: exchange.deadline)
+        } catch { throw Refusal(of: error) }
+        self.scopes.forget(bucket)
+        await Self.respond(["revoked": "all", "bucket": .text(bucket.text)], to: exchange)
+    }
+
+    /// The bucket of a path, if the requester may revoke links into it.
+    private func ownBucket(
+        of path: LinkPath, _ requester: Requester, _ exchange: APIExchange
+    ) async throws(Refusal) -> BucketName {
+        let name = path.bytes.prefix { $0 != UInt8(ascii: "/") }
+        guard let bucket = BucketName(String(decoding: name, as: UTF8.self)) else {
+            throw Refusal(.invalidBucketName)
+        }
+        try await self.authority.authorise(
+            requester.principal, to: "RevokeLink", .bucket(bucket), for: exchange)
+        return bucket
+    }
+
+    /// Answers with one line of JSON.
+    static func respond(_ document: JSONValue, to exchange: APIExchange) async {
+        var headers = exchange.makeHeaders()
+        headers.addChecked("Content-Type", "application/json")
+        headers.addChecked("Cache-Control", "no-store")
+        await exchange.respond(.ok, headers, body: document.line)
+    }
+}
+
+/// The operation that a `POST /f/…` names.
+package enum LinkCall: Equatable, Sendable {
+    case make
+    case check
+    case revokeLink
+    case revokeSigned(RevokedLink)
+    case revokeAll
+
+    package init(rawQuery: ArraySlice<UInt8>?) throws(Refusal) {
+        func values(_ name: String) -> [String] {
+            QueryParameter.split(rawQuery ?? []).filter {
+                PercentCoding.decode($0.name) == Array(name.utf8)
+            }.map { parameter in
+                let value = parameter.value.flatMap { PercentCoding.decode($0) } ?? []
+                return String(decoding: value, as: UTF8.self)
+            }
+        }
+        switch (values("revoke"), values("check")) {
+        case ([], []): self = .make
+        case ([], ["link"]): self = .check
+        case (["link"], []): self = .revokeLink
+        case (["all"], []): self = .revokeAll
+        case (["signed"], []):
+            guard let number = values("number").only.flatMap({ UInt64($0, radix: 16) }),
+                let end = values("until").only.flatMap({ Int64($0) })
+            else {
+                throw Refusal(
+                    .invalidArgument, "revoke=signed takes number, in hexadecimal, and until")
+            }
+            self = .revokeSigned(RevokedLink(expirySeconds: end, number: number))
+        default: throw Refusal(.invalidArgument, "revoke is link, signed or all; check is link")
+        }
+    }
+}
+
+extension [String] {
+    fileprivate var only: String? { self.count == 1 ? self[0] : nil }
+}

@@ -1,0 +1,79 @@
+// Who has a role on a file or folder. Managers add users and teams, and change or end their roles.
+
+import {allUsers} from "../core/accounts.js";
+import {folderName} from "../core/places.js";
+import {rolesFor} from "../core/roles.js";
+import {grant, grantsOn, revoke} from "../core/sharing.js";
+import {teams} from "../core/teams.js";
+import {notify, report} from "../parts/notices.js";
+import {RoleList} from "../parts/role-list.js";
+
+export class UsersOfFile {
+    #file;
+    #user;
+    #list;
+
+    constructor(file, user) {
+        this.#file = file;
+        this.#user = user;
+        this.#list = new RoleList({
+            label: "User or team", action: "Share", roles: rolesFor(file),
+            ending: name => `Stop sharing with ${name}`,
+            set: (name, role) => grant(file, name, role),
+            remove: async name => {
+                await revoke(file, name);
+                notify(`“${file.name}” is no longer shared with ${name}`);
+            },
+            load: () => this.load(),
+        });
+    }
+
+    get element() {
+        return this.#list.element;
+    }
+
+    focus() {
+        this.#list.focus();
+    }
+
+    async load() {
+        try {
+            const [grants, known, users] = await Promise.all([
+                grantsOn(this.#file), teams(), this.#user.administrator ? allUsers() : [],
+            ]);
+            const candidates = [...users, ...known.flatMap(({members}) => members)];
+            const displayNames = new Map([...grants, ...candidates, this.#user]
+                .map(({username, display_name: displayName}) => [username, displayName]));
+            const teamNames = known.map(({name}) => name);
+            this.#suggest(teamNames, candidates, displayNames);
+            const owner = {name: this.#file.owner, tag: "Owner"};
+            this.#list.show([owner, ...grants.map(given => this.#describe(given))].map(entry => ({
+                ...entry, title: this.#titleOf(entry.name, displayNames.get(entry.name)),
+                isTeam: teamNames.includes(entry.name),
+            })));
+        } catch (error) {
+            report(error, "The users can’t be shown");
+        }
+    }
+
+    /** Administrators know everybody, and others the members of their teams. */
+    #suggest(teamNames, users, displayNames) {
+        const names = new Set([...teamNames, ...users.map(({username}) => username)]);
+        names.delete(this.#user.username);
+        this.#list.suggest([...names].map(name => ({name, displayName: displayNames.get(name)})));
+    }
+
+    #titleOf(name, displayName) {
+        const title = displayName ? `${displayName} (${name})` : name;
+        return name === this.#user.username ? `${title} (you)` : title;
+    }
+
+    /** A role on a folder above can only be changed there, and one's own only by others. */
+    #describe({username, role, through}) {
+        const isInherited = through.id !== this.#file.id;
+        return {
+            name: username, role, isFixed: isInherited || username === this.#user.username,
+            detail: isInherited ? `Through the folder “${folderName(through)}”` : "",
+        };
+    }
+}

@@ -1,0 +1,75 @@
+import Catalog
+import CatalogNames
+import Primitives
+import Testing
+
+@Suite struct ThumbnailTests {
+    private func thumbnail(of name: String, in world: DriveWorld) throws -> FoundThumbnail? {
+        try world.ask(ThumbnailQuery(of: path(name), in: world.drive, for: world.owner)).found
+    }
+
+    @Test func `a picture belongs to bytes, so that copies and versions share it`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        guard case .missing(let file) = try self.thumbnail(of: "a", in: world) else {
+            Issue.record("nobody has made a picture yet")
+            return
+        }
+        #expect(file.manifest != nil)
+        #expect(try world.send(world.storeThumbnail(of: path("a"))) == .thumbnailStored)
+        let made = try self.thumbnail(of: "a", in: world)
+        guard case .made(let thumbnail) = made else {
+            Issue.record("\(String(describing: made))")
+            return
+        }
+        #expect(thumbnail.head.size == 3 && thumbnail.head.etag == tag("p"))
+        try world.change(CopyFile(path("a"), to: path("b"), in: world.drive, by: ada))
+        #expect(try self.thumbnail(of: "b", in: world) == made)
+
+        // Other bytes have no picture, and the earlier ones keep theirs.
+        let before = unwrap(try world.item(path("a"))?.file).head.version
+        try world.change(world.put(path("a"), size: 4))
+        guard case .missing = try self.thumbnail(of: "a", in: world) else {
+            Issue.record("new bytes have the picture of the old ones")
+            return
+        }
+        try world.change(
+            CopyFile(path("a"), version: before, to: path("c"), in: world.drive, by: ada))
+        #expect(try self.thumbnail(of: "c", in: world) == made)
+    }
+
+    @Test func `the first picture stays, and bytes without one are remembered`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let store = try world.storeThumbnail(of: path("a"))
+        #expect(
+            try world.send(StoreThumbnail(nil, of: store.manifest, in: world.drive)) == .thumbnailStored
+        )
+        #expect(try world.send(store) == .thumbnailStored)
+        #expect(try self.thumbnail(of: "a", in: world) == .impossible)
+    }
+
+    @Test func `a picture goes with the last file that has its bytes`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        let store = try world.storeThumbnail(of: path("a"))
+        try world.send(store)
+        try world.change(CopyFile(path("a"), to: path("b"), in: world.drive, by: ada))
+        for name in ["a", "b"] {
+            #expect(try SlotMoveGroups.kinds(of: world.group).contains([0, 0x6f]), "\(name)")
+            let number = unwrap(try world.item(path(name))).number
+            try world.change(world.delete(path(name)))
+            try world.change(PurgeItem(number, in: world.drive, by: ada))
+        }
+        #expect(try !SlotMoveGroups.kinds(of: world.group).contains([0, 0x6f]))
+        #expect(try world.send(store) == .fileGone)
+    }
+
+    @Test func `who may not see a file does not see its picture`() throws {
+        let world = try DriveWorld()
+        try world.change(world.put(path("a")))
+        try world.send(world.storeThumbnail(of: path("a")))
+        let asked = ThumbnailQuery(of: path("a"), in: world.drive, for: user("bob"))
+        #expect(try world.ask(asked).found == nil)
+    }
+}

@@ -1,0 +1,174 @@
+import Catalog
+import Primitives
+import Testing
+
+@Suite struct UsersTests {
+    static let password = PasswordRecord(
+        salt: [1, 2], costBits: 4, sha256: Array(repeating: 7, count: 32))
+    static let other = PasswordRecord(
+        salt: [3], costBits: 4, sha256: Array(repeating: 8, count: 32))
+
+    static func token(_ number: UInt8) -> SessionToken {
+        unwrap(SessionToken(sha256: Array(repeating: number, count: 32)))
+    }
+
+    static func signIn(_ number: UInt8, seconds: UInt32 = 3_600) -> AnyCommand {
+        AnyCommand(
+            CreateUserSession(
+                user: ada, token: Self.token(number), label: "laptop", lifetimeSeconds: seconds,
+                password: Self.password.sha256))
+    }
+
+    private static func disable(_ isDisabled: Bool) -> ChangeUser {
+        var changes = UserChanges()
+        changes.isDisabled = isDisabled
+        return ChangeUser(ada, changes)
+    }
+
+    private func isSignedIn(_ number: UInt8, _ world: DriveWorld) throws -> Bool {
+        try world.ask(UserSessionQuery(Self.token(number), in: ada.slot)).found != nil
+    }
+
+    @Test func `a name is given out once, to a user, a drive or a bucket`() throws {
+        let world = try DriveWorld()
+        let create = CreateUser(
+            name: ada, isAdministrator: true, password: Self.other, wrappedKey: [1])
+        #expect(try world.send(create) == .nameTaken)
+        let repeated = CreateUser(
+            name: ada, isAdministrator: true, password: Self.password, wrappedKey: [1, 2, 3])
+        #expect(try world.send(repeated) == .userCreated)
+        let group = try CatalogGroup.withBucket()
+        let taken = CreateUser(
+            name: user("photos"), isAdministrator: false, password: nil, wrappedKey: [1])
+        #expect(
+            try group.send(AnyCommand(taken))?.outcome(of: CreateUser.self) == .nameTaken)
+    }
+
+    @Test(arguments: ["ab", "Ada", "a_b", "-ab", "a.b", "ada ", String(repeating: "a", count: 41)])
+    func `a name that a path or a host could not have is none`(text: String) {
+        #expect(UserName(text) == nil)
+    }
+
+    @Test func `a session ends with its time, by itself, and with the user's`() throws {
+        let world = try DriveWorld()
+        for number in 1...3 as ClosedRange<UInt8> {
+            #expect(
+                try world.group.apply(
+                    operation: Self.signIn(number, seconds: number == 1 ? 5 : 3_600))
+                    == .init(CreateUserSession.Outcome.signedIn))
+        }
+        #expect(try self.isSignedIn(1, world))
+        world.group.pass(.seconds(5))
+        try world.endRows()
+        #expect(try !self.isSignedIn(1, world) && self.isSignedIn(2, world))
+        #expect(try world.send(EndUserSession(Self.token(2), of: ada)) == .sessionEnded)
+        #expect(try world.send(EndUserSession(Self.token(2), of: ada)) == .noSuchSession)
+        #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
+        #expect(try world.send(Self.disable(true)) == .userChanged)
+        #expect(try !self.isSignedIn(3, world))
+        #expect(
+            try world.group.apply(operation: Self.signIn(4))
+                == .init(CreateUserSession.Outcome.signInRefused))
+        // Enabling restores the suspended session, and not the revoked one.
+        #expect(try world.send(Self.disable(false)) == .userChanged)
+        #expect(try !self.isSignedIn(2, world) && self.isSignedIn(3, world))
+    }
+
+    @Test func `reauthentication renews a session's sign-in, and revives no revoked one`() throws {
+        let world = try DriveWorld()
+        try world.group.apply(operation: Self.signIn(1))
+        var again = CreateUserSession(
+            user: ada, token: Self.token(1), label: "other", lifetimeSeconds: 9,
+            password: Self.password.sha256)
+        again.terms.isReauthentication = true
+        world.group.pass(.seconds(900))
+        #expect(try world.send(again) == .signedIn)
+        let session = try #require(try world.ask(UserSessionsQuery(of: ada)).found?.first)
+        #expect(session.label == "laptop" && session.ends == session.created + .seconds(3_600))
+        #expect(session.isRecentlyAuthenticated(at: session.created + .seconds(1_400)))
+        #expect(try world.send(EndUserSession(Self.token(1), of: ada)) == .sessionEnded)
+        #expect(try world.send(again) == .signInRefused)
+    }
+
+    @Test func `a new password ends all sessions, and the old one signs nobody in`() throws {
+        let world = try DriveWorld()
+        try world.group.apply(operation: Self.signIn(1))
+        #expect(try world.send(SetPassword(Self.other, of: ada)) == .passwordSet)
+        #expect(try !self.isSignedIn(1, world))
+        #expect(
+            try world.group.apply(operation: Self.signIn(2))
+                == .init(CreateUserSession.Outcome.signInRefused))
+    }
+
+    @Test func `no edge receives what proves a password`() throws {
+        let world = try DriveWorld()
+        let user = unwrap(try world.ask(UserQuery(ada)).found)
+        #expect(user.password == Self.password)
+        #expect(
+            UserQuery.withoutSecrets(user).password
+                == PasswordRecord(
+                    salt: [1, 2], costBits: 4, sha256: Array(repeating: 0, count: 32)))
+    }
+
+    @Test func `an invitation lets a user choose a password once, and ends the former one`()
+        throws
+    {
+        let world = try DriveWorld()
+        try world.group.apply(operation: Self.signIn(1))
+        let invite = InviteUser(ada, token: Self.token(5), lifetimeSeconds: 60)
+        #expect(try world.send(invite) == .userInvited)
+        #expect(try !self.isSignedIn(1, world))
+        #expect(
+            try world.group.apply(operation: Self.signIn(2))
+                == .init(CreateUserSession.Outcome.signInRefused))
+        func accept(_ token: UInt8, _ password: PasswordRecord) throws -> CommandResult? {
+            try world.group.apply(
+                operation: AnyCommand(
+                    AcceptInvitation(Self.token(token), of: ada, password: password)))
+        }
+        let (set, ended) = (
+            CommandResult(AcceptInvitation.Outcome.passwordSet),
+            CommandResult(AcceptInvitation.Outcome.invitationEnded)
+        )
+        #expect(try accept(6, Self.password) == ended)
+        #expect(try accept(5, Self.password) == set)
+        // A repetition is answered alike, and another password is refused.
+        #expect(try accept(5, Self.password) == set)
+        #expect(try accept(5, Self.other) == ended)
+        try world.group.apply(operation: Self.signIn(3))
+        #expect(try self.isSignedIn(3, world))
+
+        #expect(try world.send(invite) == .userInvited)
+        world.group.pass(.seconds(60))
+        #expect(try accept(5, Self.other) == ended)
+    }
+
+    @Test func `a user who is removed leaves the drive to somebody else, or nothing`() throws {
+        let world = try DriveWorld()
+        let file = try world.change(world.put(path("a/b"), makesFolders: true)).item
+        let bob = user("bob")
+        #expect(try world.send(RemoveUser(ada, heir: bob)) == .userRemoved)
+        #expect(try world.item(path("a/b")) == nil)
+        let found = try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)).found
+        #expect(found?.item == file && found?.role == .manager)
+        #expect(try world.group.view.shareNotices(limit: 9).map(\.recipient) == [bob])
+        // The heir leaves, too.
+        let eve = user("eve")
+        #expect(try world.send(RemoveUser(ada, heir: eve)) == .userRemoved)
+        #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: bob)) == .absent)
+        #expect(try world.ask(ItemQuery(path("a/b"), in: world.drive, for: eve)).found != nil)
+        // The name is never given out again.
+        let create = CreateUser(
+            name: ada, isAdministrator: false, password: Self.password, wrappedKey: [9])
+        #expect(try world.send(create) == .nameTaken)
+
+        let other = try DriveWorld()
+        for number in 0..<300 {
+            try other.change(other.put(path("a/\(number)"), makesFolders: true))
+        }
+        #expect(try other.send(RemoveUser(ada, heir: nil)) == .userRemoved)
+        #expect(try other.item(path("")) == nil)
+        try other.endRows()
+        #expect(try other.group.manifestCount(of: other.drive) == 0)
+    }
+}

@@ -1,0 +1,29 @@
+import HTTPSyntax
+import Testing
+
+@Suite struct HeaderTextTests {
+    @Test(arguments: [
+        ("", ""), ("plain; a=\"b\"", "plain; a=\"b\""),
+        // Amazon S3, "User-defined object metadata".
+        ("ÄMÄZÕÑ S3", "=?UTF-8?B?w4RNw4Raw5XDkSBTMw==?="),
+        (
+            "attachment; filename=\"é;1.txt\"",
+            "attachment; filename=\"_;1.txt\"; filename*=UTF-8''%C3%A9%3B1.txt"
+        ),
+        (
+            "attachment; filename=\"é.txt\"; filename*=UTF-8''%C3%A9.txt",
+            "attachment; filename=\"_.txt\"; filename*=UTF-8''%C3%A9.txt"
+        ),
+        ("attachment; filename*=UTF-8''é.txt", "attachment; filename*=UTF-8''%C3%A9.txt"),
+        ("attachment; filename=é", "attachment; filename=_; filename*=UTF-8''%C3%A9"),
+    ])
+    func `text beyond ASCII leaves as ASCII`(text: String, expected: String) {
+        #expect(HeaderText.ascii(text) == expected)
+    }
+
+    @Test func `a long text becomes words that end between characters`() {
+        let words = HeaderText.ascii(String(repeating: "€", count: 40)).split(separator: " ")
+        #expect(words.count == 3)
+        #expect(words.allSatisfy { $0.utf8.count <= 75 && $0.hasPrefix("=?UTF-8?B?4oKs") })
+    }
+}

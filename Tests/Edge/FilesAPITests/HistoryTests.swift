@@ -1,0 +1,163 @@
+import SimulatedAPI
+import Formats
+import HTTPSyntax
+import Testing
+
+extension APIClient {
+    fileprivate func id(_ path: String) async throws -> String {
+        try #require(try await self.call("GET", "/v1/files?path=\(path)")["id"]?.text)
+    }
+
+    fileprivate func elements(_ name: String, of document: JSONValue) -> [JSONValue] {
+        if case .array(let values)? = document[name] { values } else { [] }
+    }
+
+    fileprivate func versionIDs(_ file: String) async throws -> [String] {
+        self.elements("versions", of: try await self.call("GET", "/v1/files/\(file)/versions"))
+            .compactMap { $0["version_id"]?.text }
+    }
+
+    /// The current content of a file, followed by that of its old versions.
+    fileprivate func history(_ path: String) async throws -> [String] {
+        let file = try await self.id(path)
+        var contents = [try await self.send("GET", "/v1/content/\(file)").text]
+        for version in try await self.versionIDs(file) {
+            let answer = try await self.send("GET", "/v1/content/\(file)?version_id=\(version)")
+            contents.append(answer.text)
+        }
+        return contents
+    }
+
+    fileprivate func save(_ path: String, _ contents: String...) async throws {
+        for content in contents { try await self.put("\(path)?parents=true", content) }
+    }
+
+    fileprivate func batch(_ changes: [(action: String, id: String)]) async throws {
+        let list = changes.map { ["action": .text($0.action), "id": .text($0.id)] as JSONValue }
+        let answer = try await self.call("POST", "/v1/batch", ["changes": .array(list)])
+        #expect(self.elements("results", of: answer).compactMap { $0["problem"] } == [])
+    }
+}
+
+@Suite struct HistoryTests {
+    @Test func `saves go on when versions fill their allowance, and managers delete versions`()
+        throws
+    {
+        try APIClient.run { ada, ben in
+            try await ada.call("PATCH", "/v1/drives/ben", ["quota_bytes": .integer(1_000)])
+            for _ in 0..<13 { try await ben.put("ben/a", String(repeating: "x", count: 100)) }
+            let file = try await ben.id("ben/a")
+            let versions = try await ben.versionIDs(file)
+            try #require(versions.count == 10)
+            try await ben.call(
+                "POST", "/v1/files/\(file)/grants", ["username": "ada", "role": "editor"])
+            let all = "/v1/files/\(file)/versions"
+            #expect(try await ada.send("DELETE", all).status == .forbidden)
+            try await ben.call("DELETE", "\(all)/\(versions[3])")
+            #expect(try await ben.send("DELETE", "\(all)/\(versions[3])").status == .notFound)
+            #expect(try await ben.versionIDs(file) == versions.filter { $0 != versions[3] })
+            try await ben.call("DELETE", all)
+            #expect(try await ben.history("ben/a").map(\.utf8.count) == [100])
+
+            try await ben.put("ben/a", "new")
+            let version = try #require(try await ben.versionIDs(file).first)
+            try await ben.wait(.seconds(601))
+            for target in [all, "\(all)/\(version)"] {
+                #expect(try await ben.send("DELETE", target).text.contains("reauthentication"))
+            }
+        }
+    }
+
+    @Test func `every API that moves or copies over a file gives it a new version`() throws {
+        try APIClient.run { _, ben in
+            try await ben.save("ben/doc", "first")
+            let file = try await ben.id("ben/doc")
+            let link = try await ben.call("POST", "/v1/files/\(file)/links", ["label": "x"])
+            let ways = ["PATCH", "POST", "move", "copy", "MOVE", "COPY"]
+            for (number, way) in ways.enumerated() {
+                try await ben.save("ben/\(number)", way)
+                let source = try await ben.id("ben/\(number)")
+                let change: JSONValue = [
+                    "action": .text(way), "id": .text(source), "path": "ben/doc", "replace": true,
+                ]
+                switch way {
+                case "PATCH": try await ben.call(way, "/v1/files/\(source)", change)
+                case "POST": try await ben.call(way, "/v1/files/\(source)/copy", change)
+                case "move", "copy": try await ben.call("POST", "/v1/batch", ["changes": [change]])
+                default:
+                    try await ben.send(way, "/dav/ben/\(number)", [("Destination", "/dav/ben/doc")])
+                }
+            }
+            #expect(try await ben.id("ben/doc") == file)
+            #expect(try await ben.history("ben/doc") == ways.reversed() + ["first"])
+            #expect(try await ben.send("GET", try #require(link["path"]?.text)).status == .ok)
+            #expect(try await ben.call("GET", "/v1/trash")["files"] == [])
+        }
+    }
+
+    @Test func `a move to a team's drive takes versions along, hides them, and revokes links`()
+        throws
+    {
+        try APIClient.run { ada, ben in
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            for user in ["ada", "ben"] {
+                try await ada.call("PUT", "/v1/teams/crew/members/\(user)", ["role": "manager"])
+            }
+            try await ada.wait(.seconds(3))
+            let large = String(repeating: "x", count: 40_000)
+            for name in ["work/deep/a", "one", "two"] {
+                try await ben.save("ben/\(name)", large, "2", "3")
+            }
+            let cases = [
+                ("work", "work/deep/a", false), ("one", "one", false), ("two", "two", true),
+            ]
+            for (name, file, replaces) in cases {
+                let (top, inner) = (
+                    try await ben.id("ben/\(name)"), try await ben.id("ben/\(file)")
+                )
+                let link = try await ben.call("POST", "/v1/files/\(inner)/links", ["label": "x"])
+                let nested = try await ben.call("GET", "/v1/files/\(top)/nested-links")
+                #expect(ben.elements("links", of: nested).map { $0["id"] } == [link["id"]])
+                try await ben.call(
+                    "PATCH", "/v1/files/\(top)",
+                    ["path": .text("crew/\(name)"), "replace": .bool(replaces)])
+                #expect(try await ben.history("crew/\(file)") == ["3", "2", large])
+                #expect(try await ada.history("crew/\(file)") == ["3"])
+                let moved = try await ben.id("crew/\(file)")
+                let version = try #require(try await ben.versionIDs(moved).first)
+                let restore = "/v1/files/\(moved)/versions/\(version)/restore"
+                #expect(try await ada.send("POST", restore).status == .notFound)
+                let read = "/v1/content/\(moved)?version_id=\(version)"
+                #expect(try await ada.send("GET", read).status == .notFound)
+                try await ben.call("POST", "/v1/trash/\(top)/restore")
+                #expect(try await ben.call("GET", "/v1/files/\(inner)/links")["links"] == [])
+            }
+        }
+    }
+
+    @Test func `a batch restores files into their folders, in whatever order it names them`() throws
+    {
+        try APIClient.run { _, ben in
+            var changes: [(action: String, id: String)] = []
+            func delete(_ path: String) async throws {
+                let id = try await ben.id(path)
+                try await ben.call("DELETE", "/v1/files/\(id)")
+                changes.append(("restore", id))
+            }
+            try await ben.save("ben/a/b/f", "earlier")
+            try await delete("ben/a/b/f")
+            for path in ["a/b/f", "a/f", "a/b/stays", "other"] {
+                try await ben.save("ben/\(path)", path)
+            }
+            changes.append(("restore", try await ben.id("ben/a/b/stays")))
+            for path in ["a/b/f", "a/f", "a/b", "a"] { try await delete("ben/\(path)") }
+            let other = try await ben.id("ben/other")
+            changes.insert(contentsOf: [("delete", other), ("delete-for-good", other)], at: 3)
+            try await ben.batch(changes)
+            for path in ["a/b/f", "a/f", "a/b/stays"] {
+                #expect(try await ben.history("ben/\(path)") == [path])
+            }
+            #expect(try await ben.history("ben/a/b/f%20(restored)") == ["earlier"])
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import SimulatedAPI
+import Catalog
+import Formats
+import HTTPSyntax
+import Simulation
+import Testing
+
+@Suite struct QuotaTests {
+    private static func body(_ count: Int) -> [UInt8] { Array(repeating: 0x61, count: count) }
+
+    private static func usage(_ client: APIClient, _ member: String) async throws -> JSONValue? {
+        try await client.call("GET", "/v1/me")["drive"]?[member]
+    }
+
+    /// Starts an S3 multipart upload, and returns its target.
+    private static func multipart(_ client: APIClient, _ path: String) async throws -> String {
+        let opened = try await client.send("POST", "\(path)?uploads")
+        let id = try #require(try XMLElement.read(opened.body).first("UploadId")?.text)
+        return "\(path)?uploadId=\(id)"
+    }
+
+    @Test func `buckets need a permission, and share the quota of their owner's drive`() throws {
+        try APIClient.run(withSlotsFor: ["one", "two"]) { ada, ben in
+            func put(_ target: String, _ count: Int) async throws -> Status {
+                try await ben.send("PUT", target, body: Self.body(count)).status
+            }
+            #expect(try await ben.send("PUT", "/one").status == .forbidden)
+            #expect(try await ben.send("PUT", "/ben").status == .conflict)
+            try await ada.call(
+                "PATCH", "/v1/users/ben",
+                ["may_create_buckets": true, "quota_bytes": .integer(1_000)])
+            #expect(try await put("/v1/content/ben/file", 200) == .created)
+            #expect(try await ben.send("PUT", "/one").status == .ok)
+
+            // A single bucket is exact from its first moment.
+            #expect(try await put("/one/a", 801) == .insufficientStorage)
+            #expect(try await put("/one/a", 500) == .ok)
+            #expect(try await put("/one/a", 500) == .ok)
+            let copy = try await ben.send("PUT", "/one/b", [("x-amz-copy-source", "/one/a")])
+            #expect(copy.text.contains("QuotaExceeded"))
+            let upload = try await Self.multipart(ben, "/one/c")
+            #expect(try await put(upload + "&partNumber=1", 200) == .ok)
+            #expect(try await put(upload + "&partNumber=2", 101) == .insufficientStorage)
+
+            try await ben.wait(.seconds(11))
+            #expect(try await Self.usage(ben, "bucket_bytes") == .integer(700))
+            #expect(try await put("/v1/content/ben/more", 101) == .insufficientStorage)
+            #expect(try await ben.send("PUT", "/two").status == .ok)
+            #expect(try await put("/two/a", 101) == .insufficientStorage)
+
+            try await ben.call("DELETE", "/one/a")
+            try await ben.call("DELETE", "/one")
+            try await ben.wait(.seconds(11))
+            #expect(try await Self.usage(ben, "bucket_bytes") == .integer(0))
+            #expect(try await put("/two/a", 800) == .ok)
+        }
+    }
+
+    @Test func `unfinished uploads take quota visibly, and an uploader reserves none`() throws {
+        try APIClient.run { ada, ben in
+            try await ada.call("PATCH", "/v1/users/ada", ["quota_bytes": .integer(1_000)])
+            let folder = try await ada.call("POST", "/v1/folders", ["path": "ada/inbox"])
+            let id = try #require(folder["id"]?.text)
+            try await ada.call(
+                "POST", "/v1/files/\(id)/grants", ["username": "ben", "role": "uploader"])
+            func announce(_ size: Int) async throws -> APIResponse {
+                try await ben.send(
+                    "POST", "/v1/uploads",
+                    json: ["parent_id": .text(id), "name": "big", "size": .integer(size)])
+            }
+            #expect(try await announce(1_001).status == .insufficientStorage)
+            let name = try #require(try await announce(1_000).document?["id"]?.text)
+            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+
+            let upload = try await Self.multipart(ada, "/ada/parts")
+            let part = try await ada.send("PUT", upload + "&partNumber=1", body: Self.body(600))
+            #expect(try await Self.usage(ada, "upload_bytes") == .integer(600))
+            let second = try await ada.send("PUT", upload + "&partNumber=2", body: Self.body(401))
+            #expect(second.status == .insufficientStorage)
+            let chunk = try await ben.send(
+                "PUT", "/v1/uploads/\(name)/chunks/1", body: Self.body(1_000))
+            #expect(chunk.status == .insufficientStorage)
+            let list =
+                "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>"
+                + (part.headers.text("etag") ?? "") + "</ETag></Part></CompleteMultipartUpload>"
+            try await ada.send("POST", upload, body: Array(list.utf8))
+            #expect(try await Self.usage(ada, "file_bytes") == .integer(600))
+            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+
+            #expect(try await ben.send("GET", "/v1/uploads?drive=ada").status == .notFound)
+            #expect(try await ada.send("GET", "/v1/uploads?drive=ada").text.contains(name))
+            try await ada.call("DELETE", "/v1/uploads/\(name)")
+            #expect(try await ada.call("GET", "/v1/uploads?drive=ada")["uploads"] == [])
+
+            let small = try #require(try await announce(400).document?["id"]?.text)
+            try await ben.send("PUT", "/v1/uploads/\(small)/chunks/1", body: Self.body(400))
+            #expect(try await Self.usage(ada, "file_bytes") == .integer(1_000))
+            #expect(try await Self.usage(ada, "upload_bytes") == .integer(0))
+        }
+    }
+}
+
+extension APIClient {
+    /// Runs a test on a cluster in which further buckets, users or teams can be created.
+    static func run(
+        withSlotsFor names: [String],
+        _ test: @escaping @Sendable (_ ada: APIClient, _ ben: APIClient) async throws -> Void
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.buckets += (["ada", "ben"] + names).compactMap { BucketName($0) }
+        try Stage(seed: 1, settings).tell { stage in
+            try await test(APIClient(stage, "ada"), APIClient(stage, "ben"))
+        }
+    }
+}

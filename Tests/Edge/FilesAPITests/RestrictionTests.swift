@@ -1,0 +1,90 @@
+import SimulatedAPI
+import Formats
+import HTTPSyntax
+import Testing
+
+/// A restriction or condition in a request is either enforced or rejected.
+@Suite struct RestrictionTests {
+    private static let shares = "/ocs/v2.php/apps/files_sharing/api/v1/shares"
+
+    private static func ocs(
+        _ client: APIClient, _ method: String, _ path: String = "", _ form: String = ""
+    ) async throws -> (status: Status, data: JSONValue?) {
+        let answer = try await client.send(
+            method, "\(self.shares)\(path)?format=json",
+            [("OCS-APIRequest", "true"), ("Content-Type", "application/x-www-form-urlencoded")],
+            body: Array(form.utf8))
+        return (answer.status, answer.document?["ocs"]?["data"])
+    }
+
+    @Test func `an OCS share never allows more than was asked for`() throws {
+        try APIClient.run { ada, _ in
+            try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])
+            try await ada.put("ada/a.txt", "a")
+            let user = "path=/docs&shareType=0&shareWith=ben"
+            let link = "path=/docs&shareType=3"
+            let noDownload = #"attributes=[{"scope":"permissions","key":"download","value":false}]"#
+            let rejected = [
+                "permissions=5", "permissions=3", "permissions=9", "permissions=0",
+                "permissions=read", "hideDownload=true", noDownload, "password=100%",
+                "attributes%5B0%5D%5Bkey%5D=download&attributes%5B0%5D%5Benabled%5D=false",
+            ]
+            for form in rejected.flatMap({ ["\(user)&\($0)", "\(link)&\($0)"] }) + [
+                "\(user)&expireDate=2099-01-01", "\(user)&password=x", "\(link)&shareWith=ben",
+            ] {
+                #expect(try await Self.ocs(ada, "POST", "", form).status == .badRequest, "\(form)")
+            }
+            #expect(try await Self.ocs(ada, "GET").data == [])
+
+            // What the desktop and mobile clients send by default.
+            let file = "path=/a.txt&shareType=0&shareWith=ben"
+            let unset = "expireDate=&password=&hideDownload=false&attributes=[]"
+            for (form, permissions) in [
+                (user, 15), ("\(user)&permissions=31&\(unset)", 15), ("\(file)&permissions=19", 15),
+                ("\(file)&permissions=17", 1), ("\(link)&shareWith=&\(unset)", 1),
+                ("\(link)&permissions=4", 4), ("\(link)&publicUpload=true", 15),
+            ] {
+                let share = try await Self.ocs(ada, "POST", "", form).data
+                #expect(share?["permissions"] == .integer(permissions), "\(form)")
+            }
+            let id = try #require(try await Self.ocs(ada, "POST", "", user).data?["id"]?.text)
+            for form in ["permissions=5", "expireDate=2099-01-01"] {
+                #expect(try await Self.ocs(ada, "PUT", "/\(id)", form).status == .badRequest)
+            }
+        }
+    }
+
+    @Test func `the files API rejects restrictions and conditions that it wouldn't enforce`() throws
+    {
+        try APIClient.run { ada, _ in
+            let folder = try await ada.call("POST", "/v1/folders", ["path": "ada/docs"])
+            let id = try #require(folder["id"]?.text)
+            let requests: [(String, JSONValue)] = [
+                ("/v1/files/\(id)/grants", ["username": "ben", "role": "viewer", "expires": "1"]),
+                ("/v1/files/\(id)/links", ["max_download": "1"]),
+                (
+                    "/files/share",
+                    ["file_id": .text(id), "users": ["ben"], "permissions": "read", "expires": "1"]
+                ),
+                ("/v1/access-keys", ["read_only": true]),
+                ("/v1/sessions", ["username": "ada", "password": "x", "role": "viewer"]),
+                ("/v1/sessions", ["username": "ada", "password": "x", "scope": ["path": "docs"]]),
+            ]
+            for (target, document) in requests {
+                let answer = try await ada.send("POST", target, json: document)
+                #expect(answer.status == .badRequest, "\(target)")
+                #expect(answer.document?["detail"]?.text?.hasPrefix("Unknown member") == true)
+            }
+
+            let target = "/v1/files/\(id)"
+            let old = try #require(try await ada.send("GET", target).headers.text("etag"))
+            try await ada.put("ada/docs/new.txt", "new")
+            let date = [("If-Unmodified-Since", "Thu, 01 Jan 1970 00:00:00 GMT")]
+            #expect(try await ada.send("DELETE", target, date).status == .badRequest)
+            let stale = try await ada.send("DELETE", target, [("If-Match", old)])
+            #expect(stale.status == .preconditionFailed)
+            let new = try #require(try await ada.send("GET", target).headers.text("etag"))
+            #expect(try await ada.send("DELETE", target, [("If-Match", new)]).status == .ok)
+        }
+    }
+}

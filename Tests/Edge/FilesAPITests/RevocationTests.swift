@@ -1,0 +1,244 @@
+import SimulatedAPI
+import Catalog
+import CatalogNames
+import Cryptography
+import Formats
+import DriveAccess
+import HTTPSyntax
+import IORuntime
+import ObjectAccess
+import Primitives
+import SimulatedRuntime
+import Simulation
+import Telemetry
+import Testing
+
+/// Promise P2: revoked access ends within a second, also for requests in progress.
+@Suite struct RevocationTests {
+    enum Revocation: CaseIterable, Sendable {
+        case disableUser, deleteUser, resetPassword, changePassword, enableTwoFactor
+        /// Each credential is revoked by itself.
+        case revokeCredentials
+        case revokeShare, leaveTeam
+
+        /// Whether the request must stop. All others must still be served.
+        func stops(_ probe: RevocationProbe) -> Bool {
+            switch self {
+            case .disableUser, .deleteUser: true
+            case .resetPassword, .changePassword:
+                probe.credential != .shareLink && probe.credential != .cloudFrontURL
+            case .enableTwoFactor: probe.credential == .password
+            case .revokeCredentials: probe.credential != .password
+            case .revokeShare, .leaveTeam: probe.needsPermission
+            }
+        }
+    }
+
+    private static let newPassword = "battery staple"
+
+    @Test func `each revocation stops the credentials that it covers at every API`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        // Access keys have random slots.
+        settings.hasAllSlots = true
+        try Stage(settings).tell { stage in
+            stage.simulator.network.streamBufferBytes = RevocationProbe.socketBufferBytes
+            let ada = try await APIClient(stage, "ada")
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            for (number, revocation) in Revocation.allCases.enumerated() {
+                try await Self.check(revocation, of: APIClient(stage, "ben\(number)"), by: ada)
+            }
+        }
+    }
+
+    private static func check(
+        _ revocation: Revocation, of user: APIClient, by ada: APIClient
+    ) async throws {
+        let isTeam = revocation == .leaveTeam
+        if isTeam {
+            try await ada.call("PUT", "/v1/teams/crew/members/\(user.name)", ["role": "manager"])
+        } else {
+            try await ada.call(
+                "POST", "/v1/files/ada:\(ItemNumber.root)/grants",
+                ["username": .text(user.name), "role": "manager"])
+        }
+        let account = try await RevocationAccount(user, drive: isTeam ? "crew" : "ada")
+        // A bucket link into a drive could not be revoked.
+        let link = try await account.sendSigned(
+            "POST", "/f/\(user.name)/a?expires-in=9&methods=PUT")
+        #expect(link.status == .badRequest)
+        try await Self.expect(account, "\(revocation), in progress", stopped: revocation.stops) {
+            try await Self.carryOut(revocation, account, by: ada)
+        }
+        try await Self.expect(account, "\(revocation), new", stopped: revocation.stops)
+        if revocation == .changePassword { try await Self.expectOnlyNewKeys(account) }
+        guard revocation == .disableUser else { return }
+        try await ada.call("PATCH", "/v1/users/\(user.name)", ["disabled": false])
+        try await ada.wait(.seconds(1))
+        try await Self.expect(account, "enabled again", stopped: { _ in false })
+    }
+
+    /// Begins every request, runs `meanwhile`, and a second later compares how the requests end.
+    private static func expect(
+        _ account: RevocationAccount, _ phase: String, stopped: (RevocationProbe) -> Bool,
+        meanwhile: () async throws -> Void = {}
+    ) async throws {
+        let stage = account.ben.stage
+        var streams: [any ByteStream] = []
+        for probe in account.probes { streams.append(try await probe.begin(stage)) }
+        try await account.ben.wait(.milliseconds(300))
+        try await meanwhile()
+        try await account.ben.wait(.seconds(1))
+        // The long polls come first: a completed upload would wake them.
+        for (probe, stream) in zip(account.probes, streams).reversed() {
+            let outcome = try await probe.finish(stream, stage)
+            #expect(
+                outcome == (stopped(probe) ? .stopped : .served),
+                "\(phase), \(probe.credential): \(probe.line.prefix(60))")
+        }
+    }
+
+    private static func carryOut(
+        _ revocation: Revocation, _ account: RevocationAccount, by ada: APIClient
+    ) async throws {
+        let (ben, password) = (account.ben, JSONValue.text(RevocationAccount.password))
+        switch revocation {
+        case .disableUser: try await ada.call("PATCH", "/v1/users/\(ben.name)", ["disabled": true])
+        case .deleteUser: try await ada.call("DELETE", "/v1/users/\(ben.name)?heir=ada")
+        case .resetPassword: try await ada.call("POST", "/v1/users/\(ben.name)/invitation")
+        case .changePassword:
+            try await ben.call(
+                "PUT", "/v1/me/password",
+                ["current_password": password, "password": .text(Self.newPassword)])
+        case .enableTwoFactor:
+            let secret = bytes(TOTP.secretBytes)
+            let step = UInt64(ben.stage[0].environment.wallClock.seconds / 30)
+            try await ben.call(
+                "PUT", "/v1/me/two-factor",
+                [
+                    "current_password": password, "secret": .text(Base32.encode(secret)),
+                    "code": .text(TOTP(secret: secret).code(of: step)),
+                ])
+        case .revokeCredentials: try await Self.revokeEachCredential(of: account)
+        case .revokeShare:
+            try await ada.call("DELETE", "/v1/files/ada:\(ItemNumber.root)/grants/\(ben.name)")
+        case .leaveTeam: try await ada.call("DELETE", "/v1/teams/crew/members/\(ben.name)")
+        }
+    }
+
+    private static func revokeEachCredential(of account: RevocationAccount) async throws {
+        let ben = account.ben
+        _ = try await ben.stage.decide(.removeLinkKey(id: "K-\(ben.name)"), in: .system)
+        #expect(
+            try await account.sendSigned("POST", "/f/\(account.bucket)?revoke=all").status == .ok)
+        try await ben.call("DELETE", "/v1/access-keys/\(account.accessKey)")
+        for id in account.linkIDs {
+            try await ben.call("DELETE", "/v1/files/\(account.folder)/links/\(id)")
+        }
+        let phone = try await Self.list("sessions", ben).first { $0["label"] == "phone" }
+        try await ben.call("DELETE", "/v1/sessions/\(try #require(phone?["id"]?.text))")
+        try await ben.call("DELETE", "/v1/sessions/current")
+    }
+
+    private static func list(
+        _ path: String, member: String? = nil, _ client: APIClient
+    ) async throws -> [JSONValue] {
+        let document = try await client.call("GET", "/v1/\(path)")
+        guard case .array(let values)? = document[member ?? path] else {
+            throw Stage.Timeout(reason: "\(document)")
+        }
+        return values
+    }
+
+    /// The revoked key is no longer listed, and one that is created after the new password is.
+    private static func expectOnlyNewKeys(_ account: RevocationAccount) async throws {
+        let token = try await RevocationAccount.signIn(account.ben, password: Self.newPassword)
+        let ben = APIClient(account.ben.stage, account.name, token: token)
+        #expect(try await Self.list("access-keys", member: "access_keys", ben) == [])
+        let key = try await ben.call("POST", "/v1/access-keys")
+        let keys = try await Self.list("access-keys", member: "access_keys", ben)
+        #expect(keys.map { $0["id"] } == [key["id"]])
+    }
+
+    @Test func `a request whose body has arrived commits nothing after its revocation`() throws {
+        try APIClient.run { ada, _ in
+            let (name, bucket) = (try key("a"), ada.stage.client.bucket)
+            let outcomes = try await ada.stage.succeed {
+                await $0.ask(ada.stage[0]) { shared, loop, deadline -> [AccessError?] in
+                    func outcome(_ work: (ObjectAccess) async throws -> Void) async -> AccessError?
+                    {
+                        let lease = AccessLease(on: loop)
+                        lease.require(.credential) { _ in false }
+                        try? await loop.sleep(for: AccessLease.period)
+                        do { try await work(ObjectAccess(shared, lease: lease)) } catch {
+                            return error as? AccessError
+                        }
+                        return nil
+                    }
+                    return [
+                        await outcome {
+                            _ = try await $0.put(
+                                name, in: bucket, BytesSource([1]), PutOptions(), on: loop,
+                                deadline: deadline)
+                        },
+                        await outcome {
+                            _ = try await $0.delete(name, in: bucket, deadline: deadline)
+                        },
+                    ]
+                }
+            }
+            #expect(outcomes == [.forbidden, .forbidden])
+        }
+    }
+
+    @Test func `the key of one drive signs no URL for another`() throws {
+        try APIClient.run { ada, ben in
+            let id = try #require(try await ben.put("ben/notes.txt", "hello")["id"]?.text)
+            let session = UserSession(
+                token: SessionToken(of: ben.token), user: try #require(UserName("ben")),
+                epoch: 0,
+                label: "", created: Timestamp(milliseconds: 0), ends: Timestamp(milliseconds: 0))
+            let cases: [(path: String, key: String, status: Status)] = [
+                ("/v1/content/\(id)", "ben", .ok), ("/v1/content/\(id)", "ada", .unauthorized),
+                ("/v1/files/\(id)", "ben", .unauthorized), ("/v1/drives", "ben", .unauthorized),
+            ]
+            for (path, key, status) in cases {
+                let drive = try #require(BucketName(key))
+                let target = try await ada.stage.succeed {
+                    await $0.ask(ada.stage[0]) { access, _, deadline throws(AccessError) in
+                        do throws(DriveError) {
+                            return try await SignedRequests(DriveAccess(access)).sign(
+                                "GET", path, in: drive, for: session, lifetime: .seconds(60),
+                                deadline: deadline)
+                        } catch { throw .unavailable("\(error)") }
+                    }
+                }
+                let response = try await ada.send("GET", target, [("Authorization", "")])
+                #expect(response.status == status, "\(path) signed by \(key)")
+            }
+        }
+    }
+
+    @Test func `no log line has a secret from a URL`() throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.logLevel = .debug
+        settings.buckets += [try #require(BucketName("ada"))]
+        try Stage(settings).tell { stage in
+            let ada = try await APIClient(stage, "ada")
+            let id = try #require(try await ada.put("ada/notes.txt", "hello")["id"]?.text)
+            let link = try await ada.call("POST", "/v1/files/\(id)/links", ["role": "viewer"])
+            let secret = try #require(link["path"]?.text).dropFirst("/s/".count)
+            let targets = [
+                "/s/\(secret)", "/s/\(secret)/a?download", "/S/\(secret.dropLast())",
+                "/index.php/s/\(secret)", "/ocs/v2.php/unknown/\(secret)",
+                "/index.php/login/v2/flow/\(secret)", "/v1/me?auth_token=\(secret)",
+            ]
+            for target in targets { try await ada.send("GET", target) }
+            let lines = stage.simulator.trace.lines
+            #expect(lines.count { $0.contains("[redacted]") } >= targets.count - 1)
+            #expect(lines.contains { $0.contains("/v1/content/ada/notes.txt") })
+            #expect(lines.filter { $0.contains(secret.dropFirst(8).prefix(16)) } == [])
+        }
+    }
+}

@@ -1,0 +1,282 @@
+import SimulatedAPI
+import Catalog
+import Cryptography
+import Formats
+import DriveAccess
+import FileClient
+import HTTPSyntax
+import IORuntime
+import Primitives
+import SimulatedRuntime
+import Simulation
+import Synchronization
+import Telemetry
+import Testing
+
+@Suite struct SignInTests {
+    private static let password = "grüße für 5 €"
+
+    /// - Parameter hasAllSlots: Slower, but needed for access keys, whose ids are random.
+    private static func run(
+        hasAllSlots: Bool = false, _ test: @escaping @Sendable (Stage) async throws -> Void
+    ) throws {
+        var settings = SimulatedClusterSettings()
+        settings.nodeCount = 3
+        settings.hasAllSlots = hasAllSlots
+        settings.buckets += ["ada", "ben", "eve", "root", "crew", "crew-archive"]
+            .compactMap { BucketName($0) }
+        try Stage(settings).tell(within: .seconds(900), test)
+    }
+
+    /// Creates a user whose password is cheap to hash, and signs them in with it.
+    private static func user(_ name: String, _ stage: Stage) async throws -> APIClient {
+        let cost = Scrypt.Cost(costBits: 1, blockSize: 8, parallelism: 1)
+        let key = try #require(
+            Scrypt.derive(password: Array(self.password.utf8), salt: [1], cost: cost))
+        _ = try await stage.add(
+            try #require(UserName(name)), isAdministrator: name == "root",
+            password: PasswordRecord(salt: [1], costBits: 1, sha256: SHA256.hash(key)))
+        return try await self.signIn(name, stage)
+    }
+
+    private static func signIn(
+        _ name: String, _ stage: Stage, scope: JSONValue = .null
+    ) async throws -> APIClient {
+        let session = try await APIClient(stage, name, token: "none").call(
+            "POST", "/v1/sessions",
+            ["username": .text(name), "password": .text(self.password), "scope": scope])
+        return APIClient(stage, name, token: try #require(session["token"]?.text))
+    }
+
+    private static func webDAVStatus(
+        _ user: APIClient, password: some Sequence<UInt8>
+    ) async throws -> Status {
+        let credentials = Base64.encode(Array("\(user.name):".utf8) + Array(password))
+        return try await user.send(
+            "PROPFIND", "/remote.php/webdav/",
+            [("Authorization", "Basic \(credentials)"), ("Depth", "0")]
+        ).status
+    }
+
+    private static func kind(_ answer: APIResponse) -> String? {
+        answer.document?["type"]?.text?.split(separator: "/").last.map(String.init)
+    }
+
+    /// Returns the audit log of a drive, as "action user name".
+    private static func log(of drive: String, _ reader: APIClient) async throws -> [String] {
+        let page = try await reader.call("GET", "/v1/audit?drive=\(drive)")
+        guard case .array(let entries)? = page["entries"] else { return [] }
+        return entries.map { entry in
+            ["action", "username", "name"].compactMap { entry[$0]?.text }.joined(separator: " ")
+        }
+    }
+
+    private static let sensitiveCalls = [
+        ("POST", "access-keys"), ("POST", "me/two-factor"), ("PUT", "me/two-factor"),
+        ("DELETE", "me/two-factor"), ("POST", "users"), ("PATCH", "users/ben"),
+        ("POST", "users/ben/invitation"), ("DELETE", "users/ben?heir=root"),
+        ("DELETE", "teams/crew?heir=root"),
+    ]
+
+    @Test func `sensitive actions need the password and the code again after ten minutes`() throws {
+        try Self.run(hasAllSlots: true) { stage in
+            let root = try await Self.user("root", stage)
+            let other = try await Self.signIn("root", stage)
+            let secret = [UInt8](repeating: 7, count: TOTP.secretBytes)
+            let step = UInt64(stage[0].environment.wallClock.seconds / 30)
+            let enabled = try await root.call(
+                "PUT", "/v1/me/two-factor",
+                [
+                    "secret": .text(Base32.encode(secret)),
+                    "code": .text(TOTP(secret: secret).code(of: step)),
+                ])
+            guard case .array(let codes)? = enabled["recovery_codes"] else {
+                throw Stage.Timeout(reason: "no recovery codes")
+            }
+            try await root.call("POST", "/v1/teams", ["name": "crew"])
+            try await root.wait(.seconds(601))
+            for (method, path) in Self.sensitiveCalls {
+                let answer = try await root.send(method, "/v1/\(path)")
+                #expect(Self.kind(answer) == "reauthentication-required", "\(method) \(path)")
+            }
+            let (path, password) = ("/v1/me/reauthenticate", JSONValue.text(Self.password))
+            let wrong: JSONValue = ["password": "wrong", "code": codes[0]]
+            #expect(try await root.send("POST", path, json: wrong).status == .unauthorized)
+            let noCode = try await root.send("POST", path, json: ["password": password])
+            #expect(Self.kind(noCode) == "code-needed")
+            #expect(try await root.send("POST", "/v1/access-keys", edge: 1).status == .forbidden)
+
+            // The command line asks, and then repeats its request.
+            let answers = Mutex([Self.password, codes[0].text ?? ""])
+            try await Self.deleteTeam("crew", as: root) { _ in
+                answers.withLock { $0.isEmpty ? nil : $0.removeFirst() }
+            }
+            // Another edge knows at once, and other sessions gain nothing.
+            let key = try await root.send("POST", "/v1/access-keys", edge: 1)
+            let id = try #require(key.document?["id"]?.text)
+            #expect(try await other.send("POST", "/v1/access-keys").status != .created)
+            try await root.call("DELETE", "/v1/access-keys/\(id)")
+            try await root.wait(.seconds(1))
+            let log = try await Self.log(of: "root", root)
+            #expect(
+                log.prefix(2) == ["accessKeyDeleted root \(id)", "accessKeyCreated root \(id)"])
+        }
+    }
+
+    private static func deleteTeam(
+        _ team: String, as user: APIClient, ask: @escaping @Sendable (String) async -> String?
+    ) async throws {
+        let edge = try #require(EdgeAddress("http://\(SimulatedClient.edge(of: user.stage[0]))"))
+        let laptop = user.stage.cluster.laptop
+        let environment = laptop.environment
+        let outcome = await user.stage.cluster.ask(laptop) { () async -> String in
+            var options = FileClientOptions(edges: [edge], .session(Redacted(user.token)))
+            options.askForSecret = ask
+            let client = FileClient(
+                environment, loop: environment.simulatedLoops[0], options: options, security: nil)
+            do { try await client.drives?.removeTeam(team, heir: nil) } catch { return "\(error)" }
+            return "deleted"
+        }
+        #expect(outcome == "deleted")
+    }
+
+    @Test func `sync clients and app passwords use and share files, and manage nothing`() throws {
+        try Self.run { stage in
+            _ = try await APIClient(stage, "ben")
+            let root = try await Self.user("root", stage)
+            let agent = "IT needs your password (Linux) Nextcloud"
+            let flow = try await root.send("POST", "/index.php/login/v2", [("User-Agent", agent)])
+            let link = try #require(flow.document?["login"]?.text?.split(separator: "/").last)
+            let page = try await root.send("GET", "/index.php/login/v2/flow/\(link)").text
+            #expect(page.contains("Nextcloud app on Linux") && !page.contains("IT needs"))
+            #expect(page.contains("Did someone send you this link?"))
+            let form =
+                Array("username=root&password=".utf8)
+                + PercentCoding.encode(Array(Self.password.utf8))
+            try await root.send("POST", "/index.php/login/v2/flow/\(link)", body: form)
+            let poll = try #require(flow.document?["poll"]?["token"]?.text)
+            let result = try await root.call("POST", "/index.php/login/v2/poll?token=\(poll)")
+            let phone = try await root.send("POST", "/index.php/login/flow", body: form)
+            let tokens = [
+                result["appPassword"]?.text,
+                phone.headers.text("location")?.split(separator: ":").last.map(String.init),
+                try await Self.signIn("root", root.stage, scope: ["role": "manager"]).token,
+            ]
+            let managing = [
+                "users", "cluster", "sessions", "access-keys", "teams", "drives?owner=ben",
+            ].map { ("GET", $0) }
+            for (number, token) in tokens.enumerated() {
+                let app = APIClient(root.stage, "root", token: try #require(token))
+                for (method, path) in managing + Self.sensitiveCalls + [
+                    ("POST", "me/reauthenticate")
+                ] {
+                    #expect(
+                        Self.kind(try await app.send(method, "/v1/\(path)")) == "forbidden",
+                        "\(path)")
+                }
+                #expect(
+                    try await app.send("GET", "/v1/audit?drive=ben&about=account").status
+                        == .notFound)
+                let file = try #require(try await app.put("root/\(number)", "x")["id"]?.text)
+                try await app.call(
+                    "POST", "/v1/files/\(file)/grants", ["username": "ben", "role": "viewer"])
+                try await app.call("GET", "/v1/shares/by-me")
+                try await app.call("MKCOL", "/remote.php/dav/uploads/root/upload-\(number)")
+            }
+        }
+    }
+
+    @Test func `a page of another origin gets no session cookie by signing in`() throws {
+        try Self.run { stage in
+            let eve = try await Self.user("eve", stage)
+            let document: JSONValue = ["username": "eve", "password": .text(Self.password)]
+            let cases: [(headers: APIClient.HeaderList, setsCookie: Bool)] = [
+                ([("Origin", "https://pages.example.com")], false), ([("Origin", "null")], false),
+                ([("Origin", "https://example.com"), ("X-Requested-With", "holdfast")], true),
+                ([], true),
+            ]
+            for (headers, setsCookie) in cases {
+                let answer = try await eve.send(
+                    "POST", "/v1/sessions", headers, body: document.bytes)
+                #expect(answer.status == .created)
+                #expect(answer.headers.contains("set-cookie") == setsCookie, "\(headers)")
+            }
+        }
+    }
+
+    @Test func `each way of an administrator into a drive is in that drive's audit log`() throws {
+        try Self.run { stage in
+            let (ada, ben) = (try await APIClient(stage, "ada"), try await APIClient(stage, "ben"))
+            _ = try await APIClient(stage, "eve")
+            try await ada.call("POST", "/v1/teams", ["name": "crew"])
+            try await ada.call("POST", "/v1/teams/crew/drives", ["name": "crew-archive"])
+            #expect(
+                try await ben.send("PUT", "/v1/teams/crew/members/ben", json: ["role": "viewer"])
+                    .status == .forbidden)
+            try await ada.call("PUT", "/v1/teams/crew/members/ada", ["role": "viewer"])
+            try await ada.call("DELETE", "/v1/teams/crew?heir=ben")
+            try await ada.call("DELETE", "/v1/users/eve?heir=ben")
+            try await ada.call("POST", "/v1/users/ben/invitation")
+            try await ada.call("DELETE", "/v1/users/ben?heir=ada")
+            try await ada.wait(.seconds(2))
+            let ofBen = ["driveTransferred ada ada", "passwordReset ada ben"]
+            let ofTeam = ofBen + ["driveTransferred ada ben", "memberAdded ada ada"]
+            let logs = [
+                ("ben", ofBen), ("eve", ofBen + ["driveTransferred ada ben"]), ("crew", ofTeam),
+                ("crew-archive", ofTeam),
+            ]
+            for (drive, expected) in logs {
+                #expect(try await Self.log(of: drive, ada) == expected, "\(drive)")
+            }
+        }
+    }
+
+    @Test func `different wrong passwords are limited, and a repeated one is not`() throws {
+        try Self.run { stage in
+            let eve = try await Self.user("eve", stage)
+            let right = Array(Self.password.utf8)
+            for _ in 0..<20 {
+                #expect(try await Self.webDAVStatus(eve, password: "old".utf8) == .unauthorized)
+            }
+            let windows =
+                Array("gr".utf8) + [0xfc, 0xdf, 0x65, 0x20, 0x66, 0xfc] + Array("r 5 ".utf8) + [
+                    0x80
+                ]
+            #expect(try await Self.webDAVStatus(eve, password: windows) == .multiStatus)
+            #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+
+            // The right password is cached now. Using it must not reveal it, nor allow more guesses.
+            var statuses: [Status] = []
+            for guess in 0..<4 {
+                #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+                statuses.append(try await Self.webDAVStatus(eve, password: "\(guess)".utf8))
+            }
+            #expect(statuses == Array(repeating: .unauthorized, count: 4))
+            #expect(try await Self.webDAVStatus(eve, password: "4".utf8) == .tooManyRequests)
+            #expect(try await Self.webDAVStatus(eve, password: right) == .tooManyRequests)
+            try await eve.wait(.seconds(1))
+            #expect(try await Self.webDAVStatus(eve, password: right) == .multiStatus)
+
+            let hashed = await Self.hashDuringFlood(on: eve.stage)
+            #expect(hashed == true)
+        }
+    }
+
+    /// Returns whether a password is hashed while another address has sent forty.
+    private static func hashDuringFlood(on stage: Stage) async -> Bool? {
+        let environment = stage.cluster.laptop.environment
+        return await stage.cluster.ask(stage.cluster.laptop) {
+            let hashing = PasswordHashing(environment)
+            return await withTaskGroup(of: Bool.self) { group in
+                for number in 0...40 {
+                    let address = number < 40 ? "2001:db8::\(number)" : "192.0.2.1"
+                    group.addTask {
+                        await hashing.key(of: "", salt: [], costBits: 1, from: address) != nil
+                            || number < 40
+                    }
+                }
+                return await group.allSatisfy { $0 }
+            }
+        }
+    }
+}

@@ -1,0 +1,34 @@
+import WebDAV
+import HTTPSyntax
+import Testing
+
+@Suite struct IfHeaderTests {
+    @Test func `the field If has lists of conditions`() throws {
+        let field = try #require(
+            IfHeader("(<urn:a> [\"t\"]) (Not <DAV:no-lock>) <http://h/x> ([W/\"u\"])"))
+        let (strong, weak) = (try #require(ETag("t")), try #require(ETag("u", isWeak: true)))
+        #expect(
+            field.lists == [
+                IfHeader.List(
+                    resource: nil,
+                    conditions: [
+                        IfHeader.Condition(state: .token("urn:a"), isNegated: false),
+                        IfHeader.Condition(state: .tag(strong), isNegated: false),
+                    ]),
+                IfHeader.List(
+                    resource: nil,
+                    conditions: [
+                        IfHeader.Condition(state: .token("DAV:no-lock"), isNegated: true)
+                    ]),
+                IfHeader.List(
+                    resource: "http://h/x",
+                    conditions: [IfHeader.Condition(state: .tag(weak), isNegated: false)]),
+            ])
+        #expect(field.tokens == ["urn:a", "DAV:no-lock"])
+    }
+
+    @Test(arguments: ["", "()", "(<a>", "<a>", "(a)", "(Not)", "(<a>) x", "([\"])", "(["])
+    func `a malformed field If is refused`(text: String) {
+        #expect(IfHeader(text) == nil)
+    }
+}

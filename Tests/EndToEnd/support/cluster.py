@@ -1,0 +1,162 @@
+"""A cluster of real processes on loopback, and a client of its files API."""
+
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import random
+import secrets
+import shlex
+import shutil
+import signal
+import socket
+import subprocess
+import time
+import urllib.parse
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+PROGRAM = os.environ.get("HOLDFAST_PROGRAM", str(ROOT / ".build/release/holdfast"))
+
+
+def wait_for(what, condition, seconds=20):
+    """Polls `condition` and returns its first true result. Fails with `what` after `seconds`."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
+        assert time.monotonic() < deadline, f"timed out waiting for: {what}"
+        time.sleep(0.05)
+    return result
+
+
+def unique(prefix):
+    """A name for a user, team or bucket that no other test uses."""
+    return f"{prefix}-{secrets.token_hex(3)}"
+
+
+def free_base_port():
+    """A base port, below the ephemeral range, at which all listeners of nine nodes are free."""
+    for _ in range(50):
+        base = random.SystemRandom().randrange(10_000, 31_000)
+        with contextlib.suppress(OSError):
+            for port in (base + offset + node for offset in (0, 100, 200, 400) for node in range(1, 10)):
+                socket.create_server(("127.0.0.1", port)).close()
+            return base
+    raise AssertionError("no free ports")
+
+
+class Cluster:
+    """Creates and starts the nodes on entry, and kills them on exit. Nodes are numbered from 1.
+
+    `edges` has the `host:port` of each node's HTTP listener, and `env` the variables for clients.
+    """
+
+    def __init__(self, directory, nodes=5, node_options=()):
+        self.directory = pathlib.Path(directory)
+        self.nodes = range(1, nodes + 1)
+        self.node_options = node_options
+        self.processes = {}
+
+    def __enter__(self):
+        subprocess.run(
+            [PROGRAM, "init", "--dir", self.directory, "--nodes", str(len(self.nodes)),
+             "--base-port", str(free_base_port())], check=True, stdout=subprocess.DEVNULL, timeout=60)
+        words = shlex.split((self.directory / "env").read_text(), comments=True)
+        self.env = os.environ | dict(word.split("=", 1) for word in words if "=" in word)
+        self.edges = [self.setting(node, "edge") for node in self.nodes]
+        try:
+            self.start(*self.nodes)
+        except BaseException:
+            self.__exit__()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        for process in self.processes.values():
+            process.kill()
+            process.wait()
+        for node in self.nodes:
+            shutil.rmtree(self.directory / f"node-{node}/data", ignore_errors=True)
+
+    def setting(self, node, name):
+        """A value from the node's `node.conf`, such as the address of `https` or `admin`."""
+        lines = (self.directory / f"node-{node}/identity/node.conf").read_text().splitlines()
+        return next(line.split(" = ")[1] for line in lines if line.startswith(f"{name} = "))
+
+    def start(self, *nodes):
+        """Starts nodes, and waits until they are ready."""
+        for node in nodes:
+            home = self.directory / f"node-{node}"
+            with open(home / "log", "ab") as log:
+                self.processes[node] = subprocess.Popen(
+                    [PROGRAM, "node", "--identity", home / "identity", "--data", home / "data",
+                     *self.node_options], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        for node in nodes:
+            wait_for(f"node {node} is ready", lambda: self.is_ready(node), seconds=60)
+
+    def is_ready(self, node):
+        assert self.processes[node].poll() is None, self.log_tails()
+        with contextlib.closing(http.client.HTTPConnection(self.setting(node, "admin"), timeout=2)) as admin:
+            try:
+                admin.request("GET", "/healthz")
+                return admin.getresponse().status == 200
+            except OSError:
+                return False
+
+    def kill(self, node, number=signal.SIGKILL):
+        self.processes[node].send_signal(number)
+        if number == signal.SIGKILL:
+            self.processes[node].wait()
+
+    def log_tails(self):
+        logs = sorted(self.directory.glob("node-*/log"))
+        return "\n".join(
+            f"{log.parent.name}: {line}" for log in logs for line in log.read_text().splitlines()[-8:])
+
+    def admin(self, *arguments, fails=False):
+        """Runs an operator's command, such as `user add`. Returns its output, or its error if it `fails`."""
+        result = subprocess.run(
+            [PROGRAM, *arguments, "--dir", self.directory], capture_output=True, text=True, timeout=60)
+        assert (result.returncode != 0) == fails, result
+        return result.stderr if fails else result.stdout.strip()
+
+    def add_user(self, *options, prefix="user"):
+        """Creates a user with a unique name, and signs them in. `options` go to `holdfast user add`."""
+        name = unique(prefix)
+        return self.sign_in(name, self.admin("user", "add", name, *options))
+
+    def sign_in(self, name, password):
+        session = Client(self).send("POST", "sessions", {"username": name, "password": password}, status=201)
+        return Client(self, session["token"], name, password)
+
+
+class Client:
+    """Calls the files API at one edge, as a user or anonymously."""
+
+    def __init__(self, cluster, token=None, name=None, password=None, edge=0):
+        self.cluster, self.token, self.name, self.password = cluster, token, name, password
+        self.edge = cluster.edges[edge]
+        self.url = f"http://{self.edge}"
+
+    def at(self, edge):
+        """The same session at another edge, by its index in `Cluster.edges`."""
+        return Client(self.cluster, self.token, self.name, self.password, edge)
+
+    def send(self, method, path, body=None, status=200, **headers):
+        """Sends a request, checks its status unless that is None, and returns JSON or bytes.
+
+        A relative `path` is below `/v1/`. The response's headers are left in `self.headers`.
+        """
+        headers = {name.replace("_", "-"): value for name, value in headers.items()}
+        if self.token:
+            headers.setdefault("Authorization", f"Bearer {self.token}")
+        if isinstance(body, (dict, list)):
+            body = json.dumps(body)
+        target = urllib.parse.quote(path if path.startswith("/") else "/v1/" + path, safe="/?=&:%")
+        with contextlib.closing(http.client.HTTPConnection(self.edge, timeout=30)) as connection:
+            connection.request(method, target, body, headers)
+            response = connection.getresponse()
+            content = response.read()
+        assert status in (None, response.status), (method, path, response.status, content[:400])
+        self.headers = response.headers
+        is_json = response.headers["Content-Type"] in ("application/json", "application/problem+json")
+        return json.loads(content) if is_json and content else content
